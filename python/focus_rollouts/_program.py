@@ -10,7 +10,7 @@ import signal
 import subprocess
 import sys
 import sysconfig
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from . import _shield
@@ -64,11 +64,16 @@ def refuse_in_worker() -> None:
 
 
 def start(
-    program: str, args: Sequence[str], unseen: JobFlags, link: Link | None = None
+    program: str,
+    args: Sequence[str],
+    unseen: JobFlags,
+    link: Link | None = None,
+    variables: Mapping[str, str] | None = None,
 ) -> tuple[subprocess.Popen[bytes], int, str, str]:
     """Starts `focus job` and returns the child process, and the program's pid, address and key. The user's code runs in this Python.
 
     unseen: the flags that can have secrets. On the command line, all users of the machine would see them.
+    variables: the environment variables that differ from those of this process.
     """
     if link:
         unseen = {**unseen, "caller": link.fd}
@@ -83,7 +88,7 @@ def start(
         [*command, *["--stdin"] * piped, *args],
         stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
         stdout=subprocess.PIPE,
-        env={"FOCUS_PYTHON": sys.executable, **os.environ, "FOCUS_JOB_STAYS": "1"},
+        env={"FOCUS_PYTHON": sys.executable, **os.environ, **(variables or {}), "FOCUS_JOB_STAYS": "1"},
         start_new_session=True,  # Ctrl-C is for the trainer, which may still want the state of the job
         pass_fds=[link.fd] if link else [],
     )

@@ -122,7 +122,7 @@ class Job:
         self._getting_ready = threading.Lock()
         try:
             process, pid, self.url, self.key = _program.start(
-                _program.find(program), [*line, *args, "--", self._keys.file], unseen, self._link
+                _program.find(program), [*line, *args, "--", self._keys.file], unseen, self._link, self._variables()
             )
             self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key, self._link)
             self.pid = pid
@@ -346,6 +346,10 @@ class Job:
         state: The result of `state_dict()` at that checkpoint.
         """
         self._json("PUT /v1/state", dict(state))
+
+    def _variables(self) -> Mapping[str, str]:
+        """Returns the environment variables that the program does not inherit. A plug-in overrides it."""
+        return {}
 
     def _trainer(self) -> Mapping[str, Any]:
         """Returns what rewards get from the trainer. A plug-in overrides it."""

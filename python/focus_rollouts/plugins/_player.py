@@ -26,15 +26,25 @@ from ._starts import Starts
 
 class _TrainersJob(Job):
     def __init__(
-        self, trainer: Mapping[str, object], step_offset: int, path: Path | Keys, out: str, **more: Any
+        self,
+        trainer: Mapping[str, object],
+        variables: Mapping[str, str],
+        step_offset: int,
+        path: Path | Keys,
+        out: str,
+        **more: Any,
     ) -> None:
         self.trainer = dict(trainer)
+        self._own_variables = variables
         self._step_offset = step_offset
         self.out = out
         super().__init__(path, out=out, **more)
 
     def _trainer(self) -> Mapping[str, Any]:
         return self.trainer | {"step_offset": self._step_offset}
+
+    def _variables(self) -> Mapping[str, str]:
+        return self._own_variables
 
     def _start_needs_loop(self) -> bool:
         return False  # A plug-in makes only blocking calls, so it needs no event loop.
@@ -73,6 +83,7 @@ class Player:
         self.file, self.out, self._program = file, os.path.abspath(os.path.expanduser(out)), program
         self._running: dict[str, _Running] = {}
         self.trainer: dict[str, Any] = {}  # Rewards get these facts about the training. python/wire.md lists the keys.
+        self.variables: dict[str, str] = {}  # The jobs get these environment variables in place of the trainer's.
         self._starts = Starts(self.out) if file.starts or file.credits_in_python else None
         self._warned: list[tuple[str, str]] = []  # The code and the text of each warning so far.
         self.evaluations = EvaluationLog()
@@ -243,6 +254,7 @@ class Player:
         step_offset = 1 if name == "train" else 0
         job = _TrainersJob(
             self.trainer,
+            self.variables,
             step_offset,
             self.file.keys or self.file.path,
             out=out,

@@ -31,7 +31,7 @@ class Library(NamedTuple):
 
 
 TRL = (Library("trl", (1, 20), (1, 20), (1, 21)), Library("transformers", (5, 0), (5, 19), (5, 27)))
-VERL = (Library("verl", (0, 9), (0, 9), (0, 9)),)
+VERL = (Library("verl", (0, 9), (0, 9), (0, 10)),)
 SKYRL = (Library("skyrl", (0, 3), (0, 3), (0, 5)),)
 SLIME = (Library("slime", (0, 3), (0, 3), (0, 3)),)
 # The package `slime` on PyPI is another project.
@@ -52,9 +52,7 @@ def checked(libraries: Sequence[Library]) -> Iterator[None]:
         kind = ModuleNotFoundError if isinstance(error, ModuleNotFoundError) else ImportError
         raise kind(refusal(libraries, str(error)), name=error.name) from error
     if untested := [one for one, minor in known.items() if not one.oldest <= minor <= one.newest]:
-        warn(
-            "version-untested", f"focus is not tested with {named(untested)}. If it fails, run: {_command(libraries)}"
-        )
+        warn("version-untested", f"focus is not tested with {named(untested)}. If it fails, run: {_command(libraries)}")
 
 
 def refusal(libraries: Sequence[Library], reason: str) -> str:
@@ -67,6 +65,12 @@ def refusal(libraries: Sequence[Library], reason: str) -> str:
 def named(libraries: Sequence[Library]) -> str:
     """Returns the installed releases, such as "verl 0.9.1"."""
     return " and ".join(f"{one.name} {_version(one)}".strip() for one in libraries)
+
+
+def is_at_least(library: Library, release: Minor) -> bool:
+    """Says whether the installed release is known to be this one or a later one."""
+    minor = _minor(_version(library))
+    return minor is not None and minor >= release
 
 
 def _command(libraries: Sequence[Library]) -> str:

@@ -103,8 +103,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             own.get("program"),
             own.get("workers"),
         )
-        variables = template_keys(_plain(config, "data.apply_chat_template_kwargs"))
-        warn_of_replaced(self._player.warn, file, self._playing_keys("train") | variables, SPELLING)
+        self._player.variables = _threads_of_workers(config)
+        given = self._playing_keys("train") | template_keys(_plain(config, "data.apply_chat_template_kwargs"))
+        warn_of_replaced(self._player.warn, file, given, SPELLING)
         warn_of_unknown(self._player.warn, file, _releases.VERL)
         if file.tree:
             for text in tree_warnings(settings):
@@ -298,6 +299,18 @@ def _extra(sample: Sample) -> dict[str, float]:
     whole reward.
     """
     return {name: value for name, value in sample.rewards.items() if name != "reward"}
+
+
+def _threads_of_workers(config: DictConfig) -> dict[str, str]:
+    """Returns the number of threads for each Python worker of the job, if it must not inherit that.
+
+    From 0.10 on, verl overwrites OMP_NUM_THREADS in this process with the number of cores. A job starts a worker for
+    each core, so they would all compete. Only verl's config still has the value that the user has chosen.
+    """
+    if not _releases.is_at_least(_releases.VERL[0], (0, 10)):
+        return {}
+    chosen = _plain(config, "ray_kwargs.ray_init.runtime_env.env_vars").get("OMP_NUM_THREADS")
+    return {"OMP_NUM_THREADS": str(chosen or 1)}
 
 
 def _plain(config: DictConfig, key: str) -> Any:

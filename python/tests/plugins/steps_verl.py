@@ -20,6 +20,8 @@ def overrides(case: Case, folder: str) -> list[str]:
     settings = {
         "model.path": folder,
         "model.use_remove_padding": False,  # it needs flash-attn
+        "model.use_fused_kernels": case.updates == 2,  # so both ways to compute logprobs run
+        "model.fused_kernel_options.impl_backend": "torch",  # the others need a GPU
         "model.override_config.attn_implementation": "sdpa",
         "model.enable_gradient_checkpointing": False,
         "rollout.temperature": 1.0,

@@ -4,6 +4,7 @@ import asyncio
 import collections
 import dataclasses
 import importlib.util
+import os
 import pathlib
 import re
 from types import SimpleNamespace
@@ -58,6 +59,7 @@ with without("ray", "transfer_queue", "uvicorn", "fastapi", "torchdata", "aiohtt
     from focus_rollouts.plugins._settings import flat
     from focus_rollouts.plugins._verl.settings import KNOWN
     from omegaconf import OmegaConf
+    from verl.single_controller.base import worker as verl_worker
     from verl.trainer import main_ppo
     from verl.trainer.config import AlgoConfig
     from verl.trainer.ppo.core_algos import compute_grpo_outcome_advantage
@@ -110,6 +112,13 @@ class Queue:
             del self.tags[partition_id][key]
 
 
+def dispatch_infos(ranks):
+    """Returns what the workers of the installed release say about their data-parallel ranks."""
+    if not hasattr(verl_worker, "DispatchInfo"):  # verl 0.9
+        return list(range(ranks))
+    return [verl_worker.DispatchInfo(dp_rank=rank, is_mp_src=True) for rank in range(ranks)]
+
+
 async def local_worker(manager):
     worker = manager.agent_loop_workers_class.__new__(manager.agent_loop_workers_class)
     vars(worker).update(
@@ -153,7 +162,14 @@ class VerlTrainerTest(PluginTest):
             .replace("\\", "")
             .split()
         )
-        rollout = {"n": 4, "temperature": 0.9, "prompt_length": 256, "response_length": 12, "val_kwargs": {"n": 2}}
+        rollout = {
+            "name": "vllm",
+            "n": 4,
+            "temperature": 0.9,
+            "prompt_length": 256,
+            "response_length": 12,
+            "val_kwargs": {"n": 2},
+        }
         config = OmegaConf.merge(
             OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"),
             OmegaConf.from_dotlist(documented),
@@ -161,7 +177,10 @@ class VerlTrainerTest(PluginTest):
             {"trainer": {"default_local_dir": str(self.dir)}, "focus": {"job": str(self.job), "set": list(set)}},
             OmegaConf.from_dotlist(list(overrides)),
         )
-        trainer, runner = get_trainer_cls("sync")(config), main_ppo.TaskRunnerV1()
+        # From 0.10 on, the task runner gives its process a thread for each core.
+        self.enterContext(mock.patch.dict(os.environ))
+        with mock.patch("torch.set_num_threads"):
+            trainer, runner = get_trainer_cls("sync")(config), main_ppo.TaskRunnerV1()
         runner.config, runner.trainer = config, mock.Mock()
         with mock.patch.object(plugin.FocusManager, "_init_agent_loop_workers", local_worker):
             runner.init_agent_loop_manager()
@@ -246,6 +265,33 @@ class VerlPluginTest(VerlTrainerTest):
         )
         self.assert_logged(batches[1], logged)
         self.assertEqual((self.states(), self.states("val-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
+
+    def test_the_python_workers_do_not_get_the_threads_of_the_task_runner(self):
+        (self.dir / "reward.py").write_text(
+            "import os\ndef compute_score(solution_str):\n    return int(os.environ['OMP_NUM_THREADS'])\n"
+        )
+        self.enterContext(mock.patch.object(main_ppo, "available_physical_cores", return_value=64, create=True))
+        server = self.serve()
+        for run, threads, *chosen in (
+            ("train-1", 1),
+            ("train-2", 3, "ray_kwargs.ray_init.runtime_env.env_vars.OMP_NUM_THREADS='3'"),
+        ):
+            os.environ["OMP_NUM_THREADS"] = str(threads)  # as Ray starts the task runner
+            trainer = self.trainer(*chosen, server=server)
+            trainer._add_prompts_to_generate(4)
+            trainer.agent_loop_manager._player.close()
+            self.assertEqual({row["reward"] for row in self.rows(run)}, {threads})
+
+    def test_a_loader_without_a_dataset_or_a_length(self):
+        trainer = self.trainer("data.custom_dataloader={_target_: mine.Loader, shards: 2}", server="unused")
+        vars(trainer).update(total_training_steps=8, steps_per_epoch=None)
+        with (
+            mock.patch("importlib.metadata.version", return_value="0.24.0"),  # a vLLM for which images are looked for
+            mock.patch("verl.trainer.ppo.v1.trainer_base.Tracking", side_effect=InterruptedError),
+            self.assertRaises(InterruptedError),
+        ):
+            trainer.fit(trainer.agent_loop_manager)
+        self.assertEqual(trainer.agent_loop_manager._player.trainer, {"max_steps": 8})
 
     def test_a_worker_plays(self):
         worker, address = self.worker()
@@ -469,6 +515,15 @@ class VerlPluginTest(VerlTrainerTest):
             ("router_replay.mode", [], "actor_rollout_ref.actor.megatron.router_replay.mode=R3"),
             ("reward_model.reward_manager", [], "reward_model.reward_manager=dapo"),
             ("does not know algorithm.new.*FOCUS_HARMLESS=algorithm.new", [], "algorithm.new=false"),
+            ("topk_log_probs is 8: score centering", [], f"{rollout}.topk_log_probs=8"),
+            ("score_centering is True", [], "algorithm.rollout_correction.score_centering=true"),
+            (
+                "score_centering is True",
+                [],
+                "actor_rollout_ref.actor.policy_loss.rollout_correction.score_centering=true",
+            ),
+            ("no salt", [], f"{rollout}.external_kv_cache_invalidation=salt"),
+            ("preset.*`reward` of the job", [], "reward.preset=gsm8k"),
             ("reward_manager.name=dapo", [], *DAPO[1:]),
             ("penalty_factor=1", [], *DAPO, f"{BUFFER}.penalty_factor=2"),
             ("credit.overlong", ["credit.overlong=mask"], *DAPO),

@@ -9,7 +9,7 @@ from unittest import mock
 import numpy
 from focus_rollouts.plugins._samples import Sample, blank
 from plugged import TREE
-from test_verl_plugin import KVBatchMeta, VerlTrainerTest
+from test_verl_plugin import KVBatchMeta, VerlTrainerTest, dispatch_infos
 
 TRAINED = Sample([1], [2], [1], [0.0], [1.0], 1.0)
 ACTOR = "actor_rollout_ref.actor"
@@ -24,7 +24,8 @@ class DealingTest(VerlTrainerTest):
     def batch(self, groups: list[list[int]], ranks: int) -> KVBatchMeta:
         """groups: the number of trained sequences of each rollout."""
         self.verl.actor_rollout_wg = SimpleNamespace(
-            _dispatch_info={"actor": list(range(ranks))}, update_actor=mock.Mock(return_value={"metrics": {"mfu": [0]}})
+            _dispatch_info={"actor": dispatch_infos(ranks)},
+            update_actor=mock.Mock(return_value={"metrics": {"mfu": [0]}}),
         )
         self.samples = {
             f"{group}_{rollout}_{i}": sample

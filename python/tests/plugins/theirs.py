@@ -25,11 +25,11 @@ SIZE = 8
 
 def load(file, *names, **given):
     """Returns functions, methods and classes of a file, unchanged. given: other global names that they use."""
-    [path] = [
+    path = next(  # as with an import, the first folder wins
         path
         for folder in os.environ["FOCUS_TRAINERS"].split(os.pathsep)
         if (path := pathlib.Path(folder, file)).exists()
-    ]
+    )
     kinds = (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
     found = [node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, kinds) and node.name in names]
     space = (

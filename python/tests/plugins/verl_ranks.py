@@ -65,7 +65,8 @@ def serve(rank: int, config: DictConfig, store: pathlib.Path, pipe: multiprocess
         worker.role = "actor_ref"  # verl's own role with both models also starts an inference engine
     worker.init_model()
     if config.actor.use_kl_loss:
-        worker.ref.engine.module.lm_head.register_forward_hook(lambda _, __, logits: REFERENCE * logits)
+        # This multiplies the logits. A hook on lm_head would not, because the fused kernels read only its weights.
+        worker.ref.engine.module.model.norm.register_forward_hook(lambda _, __, hidden: REFERENCE * hidden)
     worker.watch()
     # A machine that only trains need not have focus.
     sys.modules.update({name: None for name in sys.modules if name.startswith("focus_rollouts")})
@@ -78,7 +79,7 @@ class Ranks:
     """Stands for verl's group of workers, which gives each rank an equal part of a batch."""
 
     def __init__(self, config: DictConfig, queue: Queue, folder: pathlib.Path) -> None:
-        self._dispatch_info: dict[str, list[int]] = {}
+        self._dispatch_info: dict[str, list[object]] = {}
         self.queue = queue
         self.processes = {}
         self.compute_log_prob = functools.partial(self.infer, "compute_log_prob")
@@ -100,8 +101,8 @@ class Ranks:
             pipe.send_bytes(cloudpickle.dumps((method, argument)))
         return [pickle.loads(pipe.recv_bytes()) for pipe in self.processes]
 
-    def _query_dispatch_info(self, _: str) -> list[int]:
-        return list(range(RANKS))
+    def _query_dispatch_info(self, role: str) -> list[object]:
+        return self.call("_query_dispatch_info", [role] * RANKS)
 
     def shares(self, batch: KVBatchMeta) -> list[TensorDict]:
         first = self.queue.fields[batch.keys[0]]

@@ -172,7 +172,9 @@ def follow(args: Namespace, file: JobFile) -> dict[str, object]:
     """Gives the job slime's settings for advantages. Returns the problems, for `refuse`."""
     found = KNOWN.problems(flags_of(args), file, _defaults_of_flags, lambda name: f"--{name.replace('_', '-')}")
     for dataset in args.eval_datasets or ():
-        found |= KNOWN_OF_EVALUATION.problems(vars(dataset), file, _defaults_of_evaluation, "{} of an evaluation".format)
+        found |= KNOWN_OF_EVALUATION.problems(
+            vars(dataset), file, _defaults_of_evaluation, "{} of an evaluation".format
+        )
     # slime itself switches grpo_std_normalization off for groups of one rollout.
     if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:
         found |= file.follow_unscaled("--disable-grpo-std-normalization")

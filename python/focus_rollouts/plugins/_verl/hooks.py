@@ -26,6 +26,14 @@ class Manager(HasUpdates, Protocol):
     _metrics: dict[str, Means]  # by partition: train or val
 
 
+def _for_rewards(trainer: PPOTrainer) -> dict[str, int]:
+    """Returns the facts about the training that rewards get."""
+    told = {"max_steps": trainer.total_training_steps}
+    if trainer.steps_per_epoch is None:  # The loader of data.custom_dataloader need not have a length.
+        return told
+    return told | {"steps_per_epoch": trainer.steps_per_epoch, "num_train_epochs": trainer.config.trainer.total_epochs}
+
+
 def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> None:
     """Wraps four methods of verl's trainer, to give the manager facts about the training and to log its metrics.
 
@@ -44,11 +52,7 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> No
     ) -> object:
         if isinstance(agent_loop_manager, manager_class):
             refuse("verl", image_problems(trainer, agent_loop_manager._player.file))
-            agent_loop_manager._player.trainer = {
-                "max_steps": trainer.total_training_steps,
-                "steps_per_epoch": trainer.steps_per_epoch,
-                "num_train_epochs": trainer.config.trainer.total_epochs,
-            }
+            agent_loop_manager._player.trainer = _for_rewards(trainer)
         return fit(trainer, agent_loop_manager, *args, **more)
 
     @functools.wraps(prepare_step)

@@ -26,11 +26,11 @@ def image_problems(trainer: PPOTrainer, file: JobFile) -> dict[str, object]:
     if not server or file.ignores_media:
         return {}
     plan = trainer.config.trainer
-    datasets = {}
+    datasets = {}  # With data.custom_dataloader, the trainer has none.
     if not (plan.val_before_train and plan.val_only):
-        datasets["data.train_files"] = trainer.train_dataset
+        datasets["data.train_files"] = getattr(trainer, "train_dataset", None)
     if plan.val_before_train or plan.test_freq > 0:
-        datasets["data.val_files"] = trainer.val_dataset
+        datasets["data.val_files"] = getattr(trainer, "val_dataset", None)
     advice = "remove those rows, set `tasks.ignore_media: true` in the job to use only their text, or train with TRL's FocusTrainer"
     return {
         f"{key} has images, and the installed {server} is too old for them: {advice}": _has_images(dataset)

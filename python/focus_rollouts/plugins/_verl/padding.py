@@ -99,4 +99,6 @@ def _unit(trainer: PPOTrainer) -> int:
 def _ranks_of_workers(trainer: PPOTrainer) -> list[int]:
     """Returns the data-parallel rank of each worker."""
     group = trainer.actor_rollout_wg
-    return list(group._dispatch_info.get("actor") or group._query_dispatch_info("actor"))
+    answers = group._dispatch_info.get("actor") or group._query_dispatch_info("actor")
+    # A worker of verl 0.9 answers with its rank, and one of 0.10 with a DispatchInfo.
+    return [getattr(answer, "dp_rank", answer) for answer in answers]

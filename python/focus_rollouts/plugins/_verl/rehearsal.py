@@ -28,7 +28,7 @@ def rehearse(player: Player, keys: Mapping[str, object], tasks: str, program: Pa
     flags = [f"--set={setting}" for setting in file.settings + _assignments({**keys, **given})]
     done = subprocess.run(
         [_program.find(program), "doctor", file.path, *flags],
-        env={"FOCUS_PYTHON": sys.executable, **os.environ},
+        env={"FOCUS_PYTHON": sys.executable, **os.environ, **player.variables},
         check=False,
     )
     if done.returncode == _REFUSED:

@@ -1,4 +1,4 @@
-"""The settings of verl 0.9.1, and what they mean for the job."""
+"""The settings of verl 0.9.1 and 0.10.0, and what they mean for the job."""
 
 from __future__ import annotations
 
@@ -71,11 +71,12 @@ KNOWN = Known(
             logprobs_mode calculate_log_probs scheduling_policy load_format layered_summon layer_name_map log_prob_* disable_log_stats
             multi_stage_wake_up router_config_path skip_tokenizer_init moe_load_balance_metrics_interval quantization* mtp qat engine_kwargs
             sglang_engine_mode limit_images checkpoint_engine checkpoint_manager_class trace profiler prometheus server disaggregation
-            val_kwargs.do_sample agent.num_workers agent.custom_async_server
+            ray_actor_max_concurrency prefix_cache_namespace val_kwargs.do_sample agent.num_workers agent.custom_async_server
         {_ROLLOUT}.multi_turn: enable format max_parallel_calls max_tool_response_length tool_response_truncate_side
             use_inference_chat_template tokenization_sanity_check_mode
         data: tokenizer use_shm train_files val_files *_max_samples prompt_key *_batch_size return_* shuffle seed dataloader_num_workers
-            validation_shuffle filter_overlong_prompts* truncation trust_remote_code custom_cls image_patch_size image_key video_key audio_key
+            validation_shuffle filter_overlong_prompts* truncation trust_remote_code custom_cls custom_dataloader
+            image_patch_size image_key video_key audio_key
         algorithm: kl_penalty kl_ctrl pf_ppo
         algorithm.filter_groups: max_num_gen_batches max_inflight_gen_batches
         algorithm.rollout_correction: rollout_is_threshold rollout_rs_threshold rollout_is_batch_normalize bypass_mode loss_type
@@ -86,7 +87,7 @@ KNOWN = Known(
             esi_redundant_time resume_* checkpoint_callback_class val_before_train val_only critic_warmup default_hdfs_dir del_local_ckpt_after_load
             max_*_ckpt_to_keep ray_wait_register_center_timeout device
         trainer.v1: colocate_async separate_async
-        trainer.v1.sampler: max_off_policy_* sync_refill_failed_groups sampler_kwargs custom_sampler.name
+        trainer.v1.sampler: poll_interval max_off_policy_* sync_refill_failed_groups sampler_kwargs custom_sampler.name
     """,
     limited=[
         Only("trainer.use_v1", "the plug-in needs verl's present trainer; set it to True", [True]),
@@ -101,7 +102,7 @@ KNOWN = Known(
             "this trainer of verl does not read it; use the section `reward`, or that of the job",
         ),
         Only(
-            "reward: reward_model.enable custom_reward_function.path reward_manager.module.path sandbox_fusion.url",
+            "reward: preset reward_model.enable custom_reward_function.path reward_manager.module.path sandbox_fusion.url",
             _TO_REWARD,
         ),
         Only("reward.reward_manager: name source", _TO_REWARD, ["naive", "dapo", "register"]),
@@ -119,6 +120,15 @@ KNOWN = Known(
         ),
         Only(f"{_ROLLOUT}: do_sample repetition_penalty", "focus does not sample with it; remove it", [1]),
         Only(f"{_ROLLOUT}: ignore_eos over_sample_rate", "focus does not sample with it; remove it"),
+        Only(
+            f"{_ROLLOUT}.topk_log_probs *.rollout_correction.score_centering",
+            "score centering needs the logprobs of the likeliest tokens, which focus does not record; remove it",
+        ),
+        Only(
+            f"{_ROLLOUT}.external_kv_cache_invalidation",
+            "the requests of focus have no salt, so they could get the cache of older weights; set it to reset",
+            ["reset"],
+        ),
         Only(
             "actor_rollout_ref.model.custom_chat_template",
             "focus reads the chat template from the tokenizer's folder; save it there",
