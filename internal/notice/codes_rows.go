@@ -59,6 +59,9 @@ var (
 	RowsRepeat = define("rows-repeat",
 		"The history is rewritten so often that at least two thirds of all tokens repeat the previous training sequence. In an average rollout, these are over 4,096 tokens. A trainer without packing computes them all.",
 		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new sequences, but the model then sees its old reasoning.")
+	DropsFavourShort = define("drops-favour-short",
+		"An asynchronous trainer drops stale groups, and these are clearly longer than the groups that it trains.",
+		"Let the trainer wait for stale groups, or allow more staleness.")
 	AnswerMisread = define("answer-misread",
 		"The parser does not return the plain answer from a reply that the model's chat template has written, so a right answer may get 0. A new run with the reward `exact` does not start.",
 		"Set `parser` or `policy.response_template` as the warning says. If your model does not write these markers, ignore this warning, and the run starts.")

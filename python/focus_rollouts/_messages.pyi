@@ -226,6 +226,16 @@ class Step(TypedDict):
     after: NotRequired[str]
     trainer_step: NotRequired[int]
 
+# cmd/internal/run/jobapi.stepReply, which Go writes.
+class StepReply(TypedDict):
+    metrics: dict[str, float] | None
+
+# cmd/internal/run/training.Trained, which Go reads.
+class StepRequest(TypedDict):
+    trained: NotRequired[Sequence[str] | None]
+    dropped: NotRequired[Sequence[str] | None]
+    version: NotRequired[int]
+
 # cmd/internal/run/tally.Successes, which Go writes.
 class Successes(TypedDict):
     solved_above: float

@@ -40,10 +40,12 @@ class Batch(Sequence[list[Row]]):
         reader = pa.ipc.open_stream(stream)
         step: Step = json.loads(reader.schema.metadata[b"focus.step"])
         keys = reader.schema.metadata
+        self._figures: str = keys.pop(b"focus.figures", b"").decode()  # for `Job._play_group`
         # The job sends a task with large values once, and its rows have references.
         self._tasks = {int(key.removeprefix(_TASK)): keys.pop(key) for key in list(keys) if key.startswith(_TASK)}
         self._keeps_references = keys.get(b"focus.format") == b"%d" % ONCE
-        self._records = [record.replace_schema_metadata(keys) for record in reader] if self._tasks else list(reader)
+        lost_keys = self._tasks or self._figures
+        self._records = [record.replace_schema_metadata(keys) for record in reader] if lost_keys else list(reader)
         self._groups: dict[int, list[Row]] = {}
         self._files: dict[str, File] = {}
         self._table = pa.Table.from_batches(self._records, reader.schema.with_metadata(keys))

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Self, Unpack
 
 import pyarrow as pa
 
-from . import _caller, _guesses, _program, _tasks, _warnings, _wire
+from . import _across, _caller, _guesses, _program, _tasks, _warnings, _wire
 from ._caches import cache_warning
 from ._keys import JobKeys, Keys
 from ._pictures import File, has_hash
@@ -234,16 +234,35 @@ class Job:
         with self._receipt() as route:
             return self._batch(route, body, timeout)
 
-    def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
+    def play(
+        self, rows: Rows, *, source: str = "", timeout: float | None = None, across_updates: bool = False
+    ) -> Batch:
         """Generates a group for each of your dataset rows with the current weights, and returns the groups in the same order.
 
         rows: Dicts with the same columns as a file of tasks, or any other rows that `tasks=` takes. An image can also be a PIL image or bytes.
         source: In a mixture, the name of the source whose environment and reward the rows get.
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
+        across_updates: Lets pauses and updates happen while the groups are generated. Their replies go on with the new weights.
         """
+        return self._play(_across.PLAY if across_updates else "POST /v1/play", rows, source, timeout)
+
+    def _play(self, route: str, rows: Rows, source: str, timeout: float | None) -> Batch:
         with self._rows(rows) as given:
             body: _messages.PlayRequest = {**given, "source": source}
-            return self._batch("POST /v1/play", body, timeout)
+            return self._batch(route, body, timeout)
+
+    def _play_group(self, row: object, source: str) -> tuple[Batch, str]:
+        """Plays one row across updates, and records no step. The text has the group's figures, for `_record_step`."""
+        batch = self._play(_across.PLAY_GROUP, [row], source, None)
+        return batch, batch._figures
+
+    def _record_step(self, trained: Sequence[str], dropped: Sequence[str], version: int) -> dict[str, float]:
+        """Records the figures of the trained and the stale groups as one step, and returns its metrics.
+
+        version: the number of steps that the trainer has finished.
+        """
+        body: _messages.StepRequest = {"trained": list(trained), "dropped": list(dropped), "version": int(version)}
+        return dict(self._json("POST /v1/steps", body)["metrics"])
 
     def evaluate(
         self,
@@ -406,7 +425,7 @@ class Job:
         return dict(json.loads(self._request(route, body, None).to_pybytes()))
 
     def _played(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
-        if _pausing.get() is self:
+        if _pausing.get() is self and route not in _across.ROUTES:
             raise JobError("nothing is generated inside `paused`: ask after it")
         if self._objects_are_elsewhere:
             raise JobError(

@@ -134,6 +134,8 @@ func jobStub() stub {
 			"JobReply":        {training + "Description", goWrites},
 			"BatchRequest":    {api + "batchRequest", goReads},
 			"PlayRequest":     {api + "playRequest", goReads},
+			"StepRequest":     {training + "Trained", goReads},
+			"StepReply":       {api + "stepReply", goWrites},
 			"EvaluateRequest": {api + "Evaluation", goReads},
 			"EvaluateReply":   {"cmd/internal/evaluate.Report", goWrites},
 			"WarningRequest":  {api + "warningRequest", goReads},

@@ -70,6 +70,9 @@ type (
 		Path    string                `json:"path"`
 		Version rollout.PolicyVersion `json:"version"`
 	}
+	stepReply struct {
+		Metrics map[string]float64 `json:"metrics"`
+	}
 	warningReply struct {
 		Action notice.Action `json:"action"`
 	}
@@ -114,6 +117,17 @@ func (s Server) Handler() http.Handler {
 	})
 	m.HandleFunc("GET /v1/pictures/{sha256}", s.sendPicture)
 	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows, r.Call) })
+	// This is a route and not a field, so that no older program can take it for a call that holds up every pause.
+	route(m, "POST /v1/play/across-updates", func(ctx context.Context, r playRequest) (any, error) {
+		return job.PlayAcrossUpdates(ctx, r.Source, r.Rows, r.Call)
+	})
+	route(m, "POST /v1/play/group", func(ctx context.Context, r playRequest) (any, error) {
+		return job.PlayGroup(ctx, r.Source, r.Rows, r.Call)
+	})
+	route(m, "POST /v1/steps", func(ctx context.Context, r training.Trained) (any, error) {
+		metrics, err := job.RecordStep(ctx, r)
+		return stepReply{Metrics: metrics}, err
+	})
 	route(m, "POST /v1/evaluate", func(ctx context.Context, r Evaluation) (report any, err error) {
 		err = job.WithPolicy(ctx, func(p policy.Policy) error {
 			report, err = s.Evaluate(ctx, p, r)

@@ -31,6 +31,8 @@ type Batch struct {
 	metadata  dataset.Metadata
 	// format is the format version that a new run of the job has.
 	format int
+	// figures is the JSON of the group's figures, if the batch comes from [Session.PlayGroup].
+	figures []byte
 }
 
 // LargeColumnsHeader has the value "once" in a request that asks for [Batch].TasksOnce.
@@ -49,6 +51,9 @@ func (b *Batch) Stream() ([][]byte, error) {
 		return nil, err
 	}
 	keys := map[string]string{"focus.step": string(step)}
+	if b.figures != nil {
+		keys["focus.figures"] = string(b.figures)
+	}
 	if !b.TasksOnce {
 		return b.withRepeatedTasks(keys)
 	}
@@ -208,11 +213,11 @@ func (s *Session) tooFew(some, n, source int) error {
 
 // batchOf makes a batch of finished groups, and begins to count dropped groups anew. The caller holds the lock.
 func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
-	b := &Batch{metadata: s.run.Metadata, format: s.run.Plan.Config.Output.LargeColumns.Format()}
+	b := s.newBatch(groups)
 	from := s.schedule
 	// Lost is kept for longer than the rows, so it must not refer to the groups.
 	var pending []pendingTask
-	var taken []rollout.TreeID
+	taken := treesOf(groups)
 	visits := creditVisitsOf(groups)
 	b.Lost = func() {
 		s.change(func() {
@@ -225,20 +230,34 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 			pending = nil // a second call must not requeue them again
 		})
 	}
-	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: s.batchMetrics(groups)}
+	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: s.batchMetrics(groups, s.schedule.updates, s.dropped)}
 	s.addSeconds(&b.Step, groups, began)
 	s.warnOfCost(groups)
 	b.Dropped = s.dropped.reasons
 	s.dropped = dropCounts{}
 	for _, g := range groups {
-		if g.result.tree != "" {
-			taken = append(taken, g.result.tree)
-		}
-		b.groups = append(b.groups, g.result.rows)
 		if g.call == nil { // the trainer sends its own rows again itself
 			pending = append(pending, g.pendingTask)
 		}
 	}
 	b.Taken, b.After = taken, s.restoredTree
 	return b
+}
+
+// newBatch returns a batch with the rows of finished groups, and without a step.
+func (s *Session) newBatch(groups []*group) *Batch {
+	b := &Batch{Lost: func() {}, metadata: s.run.Metadata, format: s.run.Plan.Config.Output.LargeColumns.Format()}
+	for _, g := range groups {
+		b.groups = append(b.groups, g.result.rows)
+	}
+	return b
+}
+
+func treesOf(groups []*group) (trees []rollout.TreeID) {
+	for _, g := range groups {
+		if g.result.tree != "" {
+			trees = append(trees, g.result.tree)
+		}
+	}
+	return trees
 }

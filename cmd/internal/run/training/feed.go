@@ -17,6 +17,9 @@ const maxTries = 3
 // newDraw returns a draw that no task of the group's source has had, also before a rollback: a reply of other
 // weights must not be taken for its own.
 func (s *Session) newDraw(g *group) int {
+	if g.call != nil && g.call.acrossUpdates {
+		return s.drawAcrossUpdates(g.task)
+	}
 	s.draws++
 	number := s.draws
 	source := g.task.Source
@@ -76,6 +79,8 @@ func (s *Session) admit() (g *group, draw int) {
 		s.trainerQueue[0] = nil // the array must not keep the rows of the group alive
 		s.trainerQueue = s.trainerQueue[1:]
 		if g.call.ctx.Err() == nil { // otherwise nobody waits for it
+			g.admittedAt = s.schedule.updates
+			g.version = s.weights.Version
 			return g, s.newDraw(g)
 		}
 	}

@@ -3,7 +3,6 @@ package training
 import (
 	"cmp"
 	"maps"
-	"slices"
 
 	"focus/cmd/internal/run/order"
 	"focus/cmd/internal/run/tally"
@@ -11,18 +10,18 @@ import (
 )
 
 // batchMetrics returns the numbers of a batch and of the groups that were dropped for it. The caller holds the lock.
-func (s *Session) batchMetrics(groups []*group) metrics {
+func (s *Session) batchMetrics(groups []*group, updates int, d dropCounts) metrics {
 	sources := s.schedule.order.Sources()
-	m := metrics(metricsOf(groups, s.schedule.updates, s.dropped))
+	m := metrics(metricsOf(groups, updates, d))
 	for _, source := range sources {
-		m.source(source.Name, groups, s.schedule.updates, s.dropped)
+		m.source(source.Name, groups, updates, d)
 	}
-	m.starts(sources, groups, s.dropped)
+	m.starts(sources, groups, d)
 	if s.run.Algorithm.Strategy.OutcomeAdaptive() {
-		m.adaptive(groups, s.dropped)
+		m.adaptive(groups, d)
 	}
 	if s.run.Algorithm.Strategy.Rewinds() {
-		m.rewind(groups, s.dropped)
+		m.rewind(groups, d)
 	}
 	m.mistakes(groups)
 	if s.run.Model.Can.UpdateMetrics != nil {
@@ -108,8 +107,7 @@ func (m metrics) source(name string, groups []*group, updates int, d dropCounts)
 	if name == "" {
 		return
 	}
-	groups = slices.DeleteFunc(slices.Clone(groups), func(g *group) bool { return g.result.source != name })
-	own := metricsOf(groups, updates, *cmp.Or(d.sources[name], &dropCounts{}))
+	own := metricsOf(ofSource(groups, name), updates, *cmp.Or(d.sources[name], &dropCounts{}))
 	delete(own, "dropped/outage")
 	m.addSource(name, own)
 }
@@ -118,8 +116,12 @@ func (m metrics) addSource(name string, own metrics) {
 	if mean, ok := own["reward/mean"]; ok {
 		own["reward"] = mean
 	}
-	for key, value := range own {
-		m["sources/"+name+"/"+key] = value
+	m.addAll("sources/"+name+"/", own)
+}
+
+func (m metrics) addAll(prefix string, others metrics) {
+	for name, value := range others {
+		m[prefix+name] = value
 	}
 }
 
@@ -131,8 +133,7 @@ func (m metrics) starts(sources []order.Source, groups []*group, d dropCounts) {
 		}
 		m.startsOf("", groups, &d)
 		if s.Name != "" {
-			own := slices.DeleteFunc(slices.Clone(groups), func(g *group) bool { return g.result.source != s.Name })
-			m.startsOf("sources/"+s.Name+"/", own, cmp.Or(d.sources[s.Name], &dropCounts{}))
+			m.startsOf("sources/"+s.Name+"/", ofSource(groups, s.Name), cmp.Or(d.sources[s.Name], &dropCounts{}))
 		}
 	}
 }

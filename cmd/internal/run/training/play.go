@@ -10,12 +10,14 @@ import (
 	"focus/policy"
 )
 
-// call is a call of [Session.Play]. Its context ends when it is over.
+// call is a call that plays the trainer's own rows. Its context ends when it is over.
 type call struct {
 	ctx context.Context
 	end context.CancelCauseFunc
 	// unfinished counts its groups that still play or wait.
 	unfinished int
+	// acrossUpdates says that pauses and updates do not wait for it.
+	acrossUpdates bool
 }
 
 var errFinished = errors.New("all groups are finished")
@@ -27,52 +29,87 @@ func (c *call) finished() {
 	}
 }
 
+// open adds a call to the open calls, until the result is called.
+func (s *Session) open(ctx context.Context, c *call) (done func()) {
+	c.ctx, c.end = context.WithCancelCause(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.calls[c] = true
+	if s.ended != nil {
+		c.end(s.ended)
+	}
+	return func() {
+		c.end(nil)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.calls, c)
+	}
+}
+
+func checkRowCount(rows []json.RawMessage) error {
+	if len(rows) < 1 || len(rows) > MaxGroups {
+		return fmt.Errorf("rows: there are %d, and must be from 1 to %d", len(rows), MaxGroups)
+	}
+	return nil
+}
+
 // Play plays the trainer's own rows with the present weights, and returns a group for each, in their
 // order. source is empty unless the job has a mixture. number is 0, or the trainer's number for this call.
 func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessage, number uint) (batch *Batch, err error) {
-	if len(rows) < 1 || len(rows) > MaxGroups {
-		return nil, fmt.Errorf("rows: there are %d, and must be from 1 to %d", len(rows), MaxGroups)
+	if err := checkRowCount(rows); err != nil {
+		return nil, err
 	}
 	began := time.Now()
 	// Updates wait for this call, so all its rows have one version and none of its groups is stale.
 	err = s.WithPolicy(ctx, func(policy.Policy) error {
-		s.reading.Lock()
-		tasks, err := s.run.TasksOf(ctx, source, rows, number)
-		s.reading.Unlock()
+		c := &call{}
+		defer s.open(ctx, c)()
+		groups, err := s.playRows(ctx, c, source, rows, number)
 		if err != nil {
 			return err
 		}
-		s.change(func() { s.playable = true }) // so that workers can join
-		if err := s.run.CheckOnWorkers(ctx, tasks); err != nil {
-			return err
-		}
-		s.asked.Add(int64(len(tasks)))
-		defer s.asked.Add(-int64(len(tasks)))
-		c := &call{unfinished: len(tasks)}
-		groups := make([]*group, len(tasks))
-		c.ctx, c.end = context.WithCancelCause(ctx)
-		s.change(func() {
-			for i, t := range tasks {
-				groups[i] = &group{call: c, task: t, admittedAt: s.schedule.updates}
-			}
-			s.trainerQueue = append(s.trainerQueue, groups...)
-			if s.ended != nil {
-				c.end(s.ended)
-			}
-		})
-		<-c.ctx.Done()
-		if context.Cause(c.ctx) != errFinished {
-			s.change(func() { s.discardCreditVisits(creditVisitsOf(groups)) })
-			return context.Cause(c.ctx)
-		}
-		s.change(func() {
-			batch = s.batchOf(groups, began)
-			for _, g := range groups {
-				g.result.outcome.Learn(g.start)
-				g.credit.settle()
-			}
-		})
-		return s.record(batch.Step)
+		batch, err = s.deliver(groups, began)
+		return err
 	})
 	return batch, err
+}
+
+// playRows returns a finished group for each row of an open call.
+func (s *Session) playRows(ctx context.Context, c *call, source string, rows []json.RawMessage, number uint) ([]*group, error) {
+	s.reading.Lock()
+	tasks, err := s.run.TasksOf(ctx, source, rows, number)
+	s.reading.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	s.change(func() { s.playable = true }) // so that workers can join
+	if err := s.run.CheckOnWorkers(ctx, tasks); err != nil {
+		return nil, err
+	}
+	s.asked.Add(int64(len(tasks)))
+	defer s.asked.Add(-int64(len(tasks)))
+	c.unfinished = len(tasks)
+	groups := make([]*group, len(tasks))
+	for i, t := range tasks {
+		groups[i] = &group{call: c, task: t}
+	}
+	s.change(func() { s.trainerQueue = append(s.trainerQueue, groups...) })
+	<-c.ctx.Done()
+	if context.Cause(c.ctx) != errFinished {
+		s.change(func() { s.discardCreditVisits(creditVisitsOf(groups)) })
+		return nil, context.Cause(c.ctx)
+	}
+	return groups, nil
+}
+
+// deliver makes a batch of the finished groups of a call, and records it as a step.
+func (s *Session) deliver(groups []*group, began time.Time) (batch *Batch, err error) {
+	s.change(func() {
+		batch = s.batchOf(groups, began)
+		for _, g := range groups {
+			g.result.outcome.Learn(g.start)
+			g.credit.settle()
+		}
+	})
+	return batch, s.record(batch.Step)
 }

@@ -21,6 +21,8 @@ type result struct {
 	count tally.Tally
 	// scored is when the group was complete, or when it came from another machine.
 	scored time.Time
+	// handOver is the seconds from then to its delivery. Only a group that was read from its figures has it.
+	handOver float64
 	// lengths has the sampled tokens of each rollout, also those that it shares.
 	lengths []int
 	// truncated counts the rollouts that a limit has ended or cut.

@@ -24,6 +24,8 @@ type group struct {
 	// call is set if the task is the trainer's own. Then the schedule does not have it.
 	call *call
 	task rollout.Task
+	// version names the weights at the admission of such a task.
+	version rollout.PolicyVersion
 	// start is where the group begins. It refers to the starts of the schedule that has admitted the group,
 	// so a group that ends after a rollback cannot move the restored starts.
 	start starts.Visit

@@ -27,28 +27,50 @@ func (s *Session) addSeconds(step *rundir.Step, groups []*group, began time.Time
 			complete = g.result.scored
 		}
 	}
-	m := step.Metrics
-	for _, p := range account.Parts(all.Seconds.Mean) {
-		m["seconds/"+p.Name+"/mean"] = p.Seconds
-	}
-	for _, p := range account.Parts(all.Seconds.Slowest) {
-		m["seconds/"+p.Name+"/slowest"] = p.Seconds
-	}
+	m := metrics(step.Metrics)
+	m.seconds(all.Seconds)
 	handOver := time.Since(complete).Seconds()
 	waited := time.Since(began).Seconds()
 	m[rundir.HandOver] = handOver
 	m["wait_s"] = waited
 
+	step.Bound = s.takeBound(all.Seconds)
+	if handOver > all.Seconds.Slowest.Total() {
+		step.Bound = tally.HandOverBound(handOver / waited)
+	}
+	m.bound(step.Bound)
+}
+
+// takeBound says what has limited the job since the last batch, and begins to measure anew. The caller holds the lock.
+func (s *Session) takeBound(seconds tally.Account) tally.Bound {
 	var servers []policy.Server
 	if s.run.Model.Can.Servers != nil {
 		servers = s.run.Model.Can.Servers()
 	}
-	step.Bound = s.spent.Bound(s.run.Parts(servers), all.Seconds)
-	if handOver > all.Seconds.Slowest.Total() {
-		step.Bound = tally.HandOverBound(handOver / waited)
-	}
-	if step.Bound.By != "" {
-		m["bounded_by/"+step.Bound.By] = step.Bound.Share
-	}
+	bound := s.spent.Bound(s.run.Parts(servers), seconds)
 	s.spent = tally.Spent{}
+	return bound
+}
+
+func accountOf(groups []*group) tally.Account {
+	var all tally.Tally
+	for _, g := range groups {
+		all.Add(&g.result.count)
+	}
+	return all.Seconds
+}
+
+func (m metrics) seconds(a tally.Account) {
+	for _, p := range account.Parts(a.Mean) {
+		m["seconds/"+p.Name+"/mean"] = p.Seconds
+	}
+	for _, p := range account.Parts(a.Slowest) {
+		m["seconds/"+p.Name+"/slowest"] = p.Seconds
+	}
+}
+
+func (m metrics) bound(b tally.Bound) {
+	if b.By != "" {
+		m["bounded_by/"+b.By] = b.Share
+	}
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -78,12 +76,18 @@ type Session struct {
 	weights  weights
 	// playing has the groups that the engine has.
 	playing map[rollout.TaskID]*group
+	// calls has the open calls that play the trainer's own rows.
+	calls map[*call]bool
 	// trainerQueue has the trainer's own tasks that the engine has not got yet.
 	trainerQueue []*group
 	// draws counts the new draws of all sources, and lastDraws has the number of each source's last one, by its
 	// name. No such number is above draws.
 	draws     int
 	lastDraws map[string]int
+	// taskDraws counts the draws of each task that was played across updates.
+	taskDraws map[taskName]int
+	// lengthBias has the groups of all calls of RecordStep.
+	lengthBias lengthBias
 	// dropped counts the groups that were not delivered since the last batch.
 	dropped dropCounts
 	// spent has what the job did since then.
@@ -103,7 +107,8 @@ type Session struct {
 func New(c Config) *Session {
 	return &Session{
 		cfg: c, weightsGate: ctxsync.NewGate(), changed: make(chan struct{}),
-		playing: map[rollout.TaskID]*group{}, lastDraws: map[string]int{},
+		playing: map[rollout.TaskID]*group{}, calls: map[*call]bool{},
+		lastDraws: map[string]int{}, taskDraws: map[taskName]int{},
 	}
 }
 
@@ -148,10 +153,8 @@ func (s *Session) End(err error) {
 		if err != nil {
 			s.ended = fmt.Errorf("%w: %w", ErrEnded, err)
 		}
-		for _, g := range slices.AppendSeq(s.trainerQueue, maps.Values(s.playing)) {
-			if g.call != nil {
-				g.call.end(s.ended)
-			}
+		for c := range s.calls {
+			c.end(s.ended)
 		}
 	})
 }

@@ -99,6 +99,7 @@ func (s *Session) Restore(ctx context.Context, st State) error {
 		}
 		s.lastTree, s.restoredTree = st.Last, st.Last
 		s.rollBackGroups()
+		s.endCallsAcrossUpdates(errRolledBack)
 		w := &s.weights
 		if st.Updates == 0 {
 			// The state is from before the first update, so only the first weights are right.

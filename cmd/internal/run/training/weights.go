@@ -195,6 +195,7 @@ func (s *Session) failMove() {
 		s.weights.known, s.weights.original = false, false
 		// A group that still plays may get tokens of half-loaded weights. A finished one has none, and stays.
 		s.countStale(s.schedule.expire(func(g *group) bool { return g.result == nil }))
+		s.endCallsAcrossUpdates(errUnknown)
 	})
 	s.endMove(nil)
 }
