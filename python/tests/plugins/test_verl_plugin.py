@@ -476,6 +476,14 @@ class VerlPluginTest(VerlTrainerTest):
             lambda value: self.trainer(f"{name}={value}", server="unused"), 4, [1], r"verl 0\.\S+", name
         )
 
+    def test_a_default_can_be_a_whole_section(self):
+        name = "actor_rollout_ref.rollout.mtp.enable"  # rollout.mtp refers to model.mtp
+        self.forget("mtp")
+        with self.assertWarnsRegex(UserWarning, f"have their defaults: {name},"):
+            self.trainer("actor_rollout_ref.model.mtp.enable=true", server="unused")
+        with self.assertRaisesRegex(ValueError, f"does not know {name}:"):
+            self.trainer(f"{name}=true", "actor_rollout_ref.model.mtp.enable=false", server="unused")
+
     def test_every_setting_of_verl_is_in_a_list(self):
         files = sorted(CONFIG.glob("_generated_ppo*_trainer.yaml"))
         self.assertEqual(len(files), 4)

@@ -20,10 +20,13 @@ def defaults_of(config: DictConfig, names: Sequence[str]) -> dict[str, object]:
     A default can refer to other settings, so it is resolved among the user's.
     """
     written = _written_defaults(OmegaConf.select(config, _ENGINE))
-    found = [name for name in names if name in written]
     reset = copy.deepcopy(config)
-    for name in found:
-        OmegaConf.update(reset, name, written[name], merge=False)
+    found = []
+    for key, default in written.items():
+        # One reference can be the default of a whole section, as that of rollout.mtp is.
+        if within := [name for name in names if name == key or name.startswith(f"{key}.")]:
+            OmegaConf.update(reset, key, default, merge=False)
+            found += within
     resolved = flat(OmegaConf.to_container(reset, resolve=True))
     return {name: resolved[name] for name in found if name in resolved}
 
