@@ -20,6 +20,9 @@ type Abilities struct {
 	// RowTools says that the model may also call the tools that the row of its task
 	// declares ([rollout.Task].Tools).
 	RowTools bool
+	// ReadsColumn reports whether the environment reads a column of the rows. A job asks before it warns of tools in a
+	// row that nothing reads. nil stands for false.
+	ReadsColumn func(ctx context.Context, column string) (bool, error)
 	// Unscored says that the environment gives no rewards, so the job must have a reward
 	// of its own.
 	Unscored bool

@@ -10,6 +10,9 @@ type Original struct {
 	Truth, Meta, Row json.RawMessage
 	// TruthColumn is the column that the job names as the ground truth. It is empty if focus chose the column.
 	TruthColumn string
+	// Empty has the columns whose cell is null or empty in a table, such as Parquet or CSV. A table cannot say
+	// whether the row lacks such a column.
+	Empty []string `json:",omitempty"`
 }
 
 // OriginalTruth returns the ground truth as the dataset's file has it.

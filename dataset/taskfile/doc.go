@@ -9,7 +9,7 @@
 //     of reading. For this, these are normalised: the keys of objects are sorted, 1.0 is
 //     written as 1, and keys whose value is null are left out.
 //  4. Row and Original have the values as the file has them. Row has every column of the data
-//     set; one that this row does not have is null. The bytes of a picture are a data URL.
+//     set; one that this row does not have is null, and Original leaves it out. The bytes of a picture are a data URL.
 //     NaN, Infinity and other bytes that are no text are null. Meta has sha256:HASH for a picture's bytes.
 //  5. An error about a row is a [RowError]. It names the file and the line, or the number of
 //     the row, from 1. The other rows can still be read.

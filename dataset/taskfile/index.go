@@ -69,7 +69,7 @@ func (x *indexer) add(b *batch) error {
 }
 
 // rowsFromPython matches the temporary file in which the Python package stores tasks that are objects.
-var rowsFromPython = lazyregexp.New(`^python-rows-[0-9a-f]{24}\.jsonl$`)
+var rowsFromPython = lazyregexp.New(`^python-rows-[0-9a-f]{24}(\.table)?\.jsonl$`)
 
 // familyOfTasks returns the name of the data set that a file's tasks record. It keeps the name of a temporary file out
 // of the rows of a run.

@@ -143,6 +143,7 @@ func (s *Set) outline(i int) (t rollout.Task, from Columns, err error) {
 	t.Family = s.fileOf(i).family
 	t.Index = s.config.Offset + i
 	t.Origin = s.row.origin
+	t.Original.Empty = s.row.emptyCells(s.fileOf(i))
 	if len(s.row.written) < len(s.columns) {
 		t.Original.Row = t.Row
 		t.Row = withNulls(t.Row, s.row.written, s.columns)

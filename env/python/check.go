@@ -14,7 +14,7 @@ import (
 )
 
 // check refuses tasks if the function asks for columns that no row has. If only some rows lack
-// a column, the function gets None for them. So it refuses no tasks after it has accepted some.
+// a column, the function gets its default or None for them. So it refuses no tasks after it has accepted some.
 func (s *scorer) check(tasks []rollout.Task) error {
 	if len(tasks) == 0 {
 		return nil

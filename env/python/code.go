@@ -45,7 +45,11 @@ func (h *Host) code(part, path string, threads int, outages Outages) *code {
 }
 
 // loadedTools is the part of an answer to `load` that warns of tool parameters which get plain JSON against their hints.
-type loadedTools struct{ Untyped []string }
+type loadedTools struct {
+	Untyped []string
+	// Converted is that of [answerLine], for values such as the attributes of a manager.
+	Converted map[string]string
+}
 
 func (k *code) load(ctx context.Context, f frame, out any) error {
 	if k.host.inCaller() {
@@ -67,6 +71,7 @@ func (k *code) load(ctx context.Context, f frame, out any) error {
 	for _, text := range tools.Untyped {
 		k.warn(notice.ToolUntyped, text, "%s", text)
 	}
+	k.warnOfConverted(ctx, tools.Converted)
 	if err := checkTypes([]*Host{k.host}, k.outages.Add, k.outages.Remove); err != nil {
 		return k.marked(&Error{kind: kindJob, line: k.path, text: err.Error()}, nil)
 	}

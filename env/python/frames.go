@@ -66,6 +66,10 @@ type frame struct {
 	Text     *string           `json:"text,omitempty"`
 	Call     *toolCall         `json:"call,omitempty"`
 
+	// Absent has the columns that are null in Row because only other rows have them. Empty is that of [rollout.Original].
+	Absent []string `json:"absent,omitempty"`
+	Empty  []string `json:"empty,omitempty"`
+
 	// Parts has the content of each of Messages that has pictures, by its index. [frame.call] sets it.
 	Parts map[int][]content.Part `json:"parts,omitempty"`
 	// Files has the bytes of the pictures that Samples name, by their hashes.
@@ -98,6 +102,8 @@ type sample struct {
 	PromptIDs   []rollout.TokenID            `json:"prompt_ids,omitempty"`
 	IDs         []rollout.TokenID            `json:"ids,omitempty"`
 	Row         json.RawMessage              `json:"row"`
+	Absent      []string                     `json:"absent,omitempty"`
+	Empty       []string                     `json:"empty,omitempty"`
 	Truth       json.RawMessage              `json:"truth"`
 	Seed        int64                        `json:"seed"`
 }

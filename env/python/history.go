@@ -35,7 +35,10 @@ func (e *event) events() (all []*event) {
 
 // openFrame returns the frame that opens a session.
 func openFrame(w *World, task rollout.Task) frame {
-	return frame{Op: "open", Fn: w.fn, Row: columns(task), Origin: w.host.origin(task.Origin), Messages: whole(task.Messages), Seed: task.Seed}
+	return frame{
+		Op: "open", Fn: w.fn, Origin: w.host.origin(task.Origin), Messages: whole(task.Messages), Seed: task.Seed,
+		Row: columns(task), Absent: absentColumns(task), Empty: task.Original.Empty,
+	}
 }
 
 // frameOf returns the frame that repeats an event.

@@ -144,6 +144,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: s.called(), NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)
 	r.ComparesAssumed = r.Compares && c.Compares == nil && !s.reads(partEpisode)
+	r.ReadsColumn = s.readsColumn
 	r.OfScript = s.isOfScript()
 	r.TakesEpisode = s.reads(partEpisode)
 	r.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
@@ -292,7 +293,7 @@ func (s *scorer) frameOf(samples []reward.Sample) (frame, error) {
 			Single: one.Single, MultiTurn: one.MultiTurn, Tools: hasTools(one),
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one), Agents: s.agentsOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
-			Origin: s.host.origin(one.Task.Origin),
+			Origin: s.host.origin(one.Task.Origin), Absent: absentColumns(one.Task), Empty: one.Task.Original.Empty,
 		}
 		s.addParts(&f.Samples[i], one)
 		if err := s.addEpisode(&f.Samples[i], &samples[i], &outlines); err != nil {

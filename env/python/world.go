@@ -122,6 +122,7 @@ func (w *World) Abilities() env.Abilities {
 	defer w.mu.Unlock()
 	a := env.Abilities{Probe: w.probe, Tools: w.shownTools(), Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
 	a.Metrics = w.metrics
+	a.ReadsColumn = w.readsColumn
 	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"
 	// No tool runs in the final turn, so it changes nothing that get_reward or a reward finds in the object. Plain

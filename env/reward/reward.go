@@ -58,6 +58,8 @@ type Reward struct {
 	// ReadsEnv says that Score reads the reward of the environment, or the state that it comes from. If no reward of
 	// a job says so, the job warns that the reward of its environment does not count.
 	ReadsEnv bool
+	// ReadsColumn reports whether Score reads a column of the rows, as in env.Abilities. It can be nil.
+	ReadsColumn func(ctx context.Context, column string) (bool, error)
 	// TakesEpisode says that Score reads [Sample].End.
 	TakesEpisode bool
 	// OfScript says that Score calls the reward functions of a script for TRL.

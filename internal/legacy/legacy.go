@@ -155,4 +155,6 @@ type Behaviors struct {
 	SourcesShareDraws bool `json:"sources_share_draws,omitempty"`
 	// HistoryLosesOpener shows the sampled text of an earlier reply without the "<think>" that ended its prompt.
 	HistoryLosesOpener bool `json:"history_loses_opener,omitempty"`
+	// NullReplacesDefault gives None to a parameter whose column the row lacks, also if the parameter has a default.
+	NullReplacesDefault bool `json:"null_replaces_default,omitempty"`
 }

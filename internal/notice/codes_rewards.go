@@ -48,8 +48,8 @@ var (
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
 		"Set `env.convention`, or change the class as the warning says.")
 	ValueConverted = define("value-converted",
-		"Your code has returned a value that can mean several things, such as a text as a score, or an object as an observation.",
-		"Check what the warning says that focus has made of it. Then return one of the forms that it names.")
+		"Your code has returned, passed or got a value that can mean several things, such as a text as a score, an object as an observation, or an empty cell in place of a default.",
+		"Check what the warning says that focus has made of it. Then use one of the forms that it names.")
 	RewardsAdded = define("rewards-added",
 		"Both `step` and `get_reward` of a class give rewards, and they are added.",
 		"Write `add_get_reward = True` in the class, or `False` to count only those of `step`.")

@@ -26,6 +26,9 @@ var (
 	TaskInfinity = define("task-infinity",
 		"A task has an infinite number. JSON has no such number, so it is read as null.",
 		"Store a large number or the text `inf`. If the tasks and all code that reads the value are Python objects, that code gets the infinity, and you can ignore this warning.")
+	ToolsUnread = define("tools-unread",
+		"A row has tools that the environment does not give the model, and neither `reset` nor a reward takes their column.",
+		"Change the environment as the warning says, or remove the column.")
 	TaskForm = define("task-form",
 		"A terminal task has a key that is ignored, or needs what the job does not allow.",
 		"Change the task or the job as the warning says.")

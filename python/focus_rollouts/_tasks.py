@@ -12,6 +12,7 @@ import glob
 import hashlib
 import itertools
 import json
+import math
 import os
 import pathlib
 import re
@@ -45,17 +46,21 @@ class Table:
         self.own: dict[int, dict[str, Any]] = {}  # by the line, from 1
         self._columns: dict[str, Column] = {}
         self._index: list[str] = []
+        self.has_empty_cells = False  # the rows come from a table, and one has a null that may be a missing value
 
     def read(self, rows: Any) -> Iterator[dict[str, Any]]:
         """Yields each row for `json.dumps`."""
         _check_form(rows)
         if _is(rows, "pandas", "DataFrame"):
             self._index = [str(name) for name in rows.index.names if name is not None and name not in rows.columns]
+        is_table = _is_table(rows)
         for index, record in enumerate(_of_table(rows)):
             row = _as_dict(record, index)
             for name, value in row.items():
                 if type(value) not in SCALARS:
                     row[name] = self._convert(index, str(name), value)
+            if is_table and not self.has_empty_cells:
+                self.has_empty_cells = any(map(_is_null, row.values()))
             yield row
 
     def _convert(self, index: int, name: str, value: object) -> Any:
@@ -132,13 +137,16 @@ def store(rows: object, table: Table | None = None) -> str:
         raise BadRows(
             f"tasks: this {type(rows).__name__} has no length, so it may never end: pass a list, such as list(itertools.islice(tasks, 1000))"
         )
-    records = (table or Table()).read(rows)
+    table = table or Table()
+    records = table.read(rows)
     folder = _private_folder()
     with _locked(folder):
         _delete_unused(folder)
         draft = folder / "draft"
         try:
-            path = folder / f"python-rows-{_write(records, draft)}.jsonl"  # focus knows this form of name
+            digest = _write(records, draft)
+            ending = ".table.jsonl" if table.has_empty_cells else ".jsonl"
+            path = folder / f"python-rows-{digest}{ending}"  # focus knows this form of name
             if not path.exists():
                 draft.rename(path)
         finally:
@@ -208,6 +216,16 @@ def _check_form(rows: Any) -> None:
             "tasks: each row must be a dictionary or a text: pass a list such as [{'prompt': '1+1?'}], a data frame, "
             "or a Dataset (dataset.select(…), not dataset[a:b])"
         )
+
+
+def _is_table(rows: object) -> bool:
+    """Says whether each row has a cell for each column, so that the rows cannot lack one."""
+    is_arrow = isinstance(rows, (pa.Table, pa.RecordBatch, pa.Array, pa.ChunkedArray))
+    return is_arrow or hasattr(rows, "iloc") or _is(rows, "datasets", "Dataset") or _is(rows, "polars", "DataFrame")
+
+
+def _is_null(value: object) -> bool:
+    return value is None or isinstance(value, float) and math.isnan(value)
 
 
 def _of_table(rows: Any) -> Iterator[Any]:

@@ -8,8 +8,10 @@ import sys
 from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, Any
 
+from .adapters.environments.base import Environment
 from .boundary.columns import open_picture
 from .boundary.provided import offer
+from .boundary.signatures import Signature
 from .environments.common_seed import SeedWatch
 from .environments.loading import load_environment
 from .environments.outside import Watch
@@ -25,6 +27,7 @@ from .runtime.blame import unknown_types
 from .runtime.calls import Call, Limit, Randomness
 from .runtime.files import files_of_job
 from .runtime.objects import GIVEN, Object
+from .runtime.reach import Reach
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -32,6 +35,7 @@ if TYPE_CHECKING:
     from .boundary.declarations import Guesses
     from .runtime.frames import Frame
     from .runtime.messages import (
+        ColumnAnswer,
         FormAnswer,
         GPUAnswer,
         LoadedEnvironment,
@@ -65,7 +69,7 @@ async def load(frame: Frame) -> Mapping[str, object]:
         offer(frame.get("modules", {}))
     loaded = await load_code(frame)
     unknown: LoadedFiles = {"unknown_types": unknown_types(frame.get("listed_types", ()))}
-    tools: LoadedTools = {"untyped": frame.get("untyped", [])}
+    tools: LoadedTools = {"untyped": frame.get("untyped", []), "converted": frame.pop("converted", {})}
     files: LoadedFiles = {"files": given.digests if given else files_of_job(), "versions": versions.DIGESTS}
     return {**loaded, **unknown, **tools, **files}
 
@@ -179,6 +183,21 @@ async def score(frame: Frame) -> ScoreAnswer | FormAnswer:
     return {**answer, **reward.guesses.news()}
 
 
+async def reads(frame: Frame) -> ColumnAnswer:
+    """Says whether a reward or the `reset` of an environment takes a column, or its code has the name as a text.
+
+    **kwargs alone do not count, because most code has them to ignore the other columns.
+    """
+    loaded, column = LOADED[frame["fn"]], frame["name"]
+    if isinstance(loaded, Environment):
+        takes, roots = getattr(loaded.kind, "reset", None), [loaded.kind, loaded.make]
+    else:
+        takes = loaded.code.function if isinstance(loaded, Reward) else loaded.function
+        roots = [takes]
+    is_parameter = column in Signature.of(takes).names
+    return {"reads": is_parameter or any(column in Reach(root, None).texts() for root in roots)}
+
+
 async def tasks(frame: Frame) -> TasksAnswer:
     environment, offset = LOADED[frame["fn"]], frame["offset"]
     end = min(offset + frame["count"], environment.count)
@@ -262,6 +281,6 @@ async def retire(frame: Frame) -> Mapping[str, object]:
 
 OPERATIONS: dict[str, Callable[[Frame], Awaitable[Mapping[str, object]]]] = {
     f.__name__: f
-    for f in (load, machine, gpu, score, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)
+    for f in (load, machine, gpu, score, reads, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)
 }
 OPERATIONS["open"] = open_session

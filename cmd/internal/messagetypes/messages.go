@@ -27,6 +27,7 @@ func workerStub() stub {
 			"ProbeAnswer":       {host + "probeAnswer", goReads},
 			"StepAnswer":        {host + "stepped", goReads},
 			"PlayAnswer":        {host + "returned", goReads},
+			"ColumnAnswer":      {host + "columnAnswer", goReads},
 			"UsedAnswer":        {host + "usedAnswer", goReads},
 			"GPUAnswer":         {host + "gpuAnswer", goReads},
 			"MachineAnswer":     {host + "Machine", goReads},

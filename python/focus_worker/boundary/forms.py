@@ -8,6 +8,7 @@ for messages and scores.
 from __future__ import annotations
 
 import enum
+import functools
 import numbers
 import reprlib
 from collections.abc import Mapping
@@ -29,6 +30,8 @@ def name_of(function: object) -> str:
     """Returns the name of a function, with its class. A text is a name already."""
     if isinstance(function, str):
         return function
+    if isinstance(function, functools.partial):
+        return name_of(function.func)
     name: str = getattr(function, "__qualname__", type(function).__name__)
     return name.rpartition("<locals>.")[2]
 
@@ -48,8 +51,12 @@ def converted(function: object, place: str, value: object, advice: str) -> None:
     place names the part of the result, such as "its observation". advice says what focus does, and what to write.
     """
     name = name_of(function)
-    text = f"{name} returned {shown(value)} as {place}. {advice}"
-    FRAME.get().setdefault("converted", {}).setdefault(f"{name} {place}", text)
+    warn(f"{name} returned {shown(value)} as {place}. {advice}", topic=f"{name} {place}")
+
+
+def warn(text: str, topic: str = "") -> None:
+    """Gives the warning value-converted. focus prints it once for each topic, which is the text by default."""
+    FRAME.get().setdefault("converted", {}).setdefault(topic or text, text)
 
 
 def refusal(function: object, place: str, value: object, advice: str) -> Unsupported:

@@ -3,6 +3,7 @@
 import ast
 import inspect
 from collections.abc import Container
+from contextlib import suppress
 
 from .hints import signature_of
 
@@ -16,10 +17,11 @@ def is_async(function: object) -> bool:
 class Signature:
     """The parameters of a function, read from its source or from the function itself."""
 
-    def __init__(self, names, optional, keywords, preset=()):
+    def __init__(self, names, optional, keywords, preset=(), defaults=()):
         self.names = names  # what can be given by name, in order
         self.optional = optional  # those with a default
         self.preset = set(preset)  # those whose default is a number or a text, and not 0 or empty
+        self.defaults = dict(defaults)  # by name; of a function that is read from its source, only the literals
         self.keywords = keywords  # True if it has **kwargs
 
     @classmethod
@@ -29,7 +31,11 @@ class Signature:
         optional = positional[len(positional) - len(a.defaults) :]
         optional += [p.arg for p, default in zip(a.kwonlyargs, a.kw_defaults) if default is not None]
         names = positional + [p.arg for p in a.kwonlyargs]
-        return cls([n for n in names if n != "self"], set(optional), a.kwarg is not None)
+        defaults = {}
+        for name, default in zip(optional, filter(None, a.defaults + a.kw_defaults)):
+            with suppress(ValueError, TypeError):
+                defaults[name] = ast.literal_eval(default)
+        return cls([n for n in names if n != "self"], set(optional), a.kwarg is not None, defaults=defaults)
 
     @classmethod
     def of(cls, function: object) -> "Signature":
@@ -43,6 +49,7 @@ class Signature:
             {p.name for p in named if p.default is not p.empty},
             any(p.kind == p.VAR_KEYWORD for p in parameters),
             {p.name for p in named if isinstance(p.default, (int, float, str)) and p.default},
+            {p.name: p.default for p in named if p.default is not p.empty},
         )
 
     def missing(self, offered: Container[str]) -> list[str]:

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 
 from ..adapters.rewards.base import ByPosition, Convention
 from ..adapters.rewards.names import ON_REQUEST, words
+from ..boundary.defaults import lacks, warn_of_empty_cells
+from ..boundary.forms import warn
 from ..boundary.reward_texts import TEXT, Named, messages_of, text_as
 from .forms import Form
 from .keys import Keys
@@ -53,6 +55,42 @@ class Arguments:
         if self.convention.is_batch:
             offered["trainer_state"] = trainer_state(self.code, step)
         return offered
+
+    def keep_defaults(self, function: str, given: Named, samples: list[Sample]) -> None:
+        """Takes each None out of the arguments that would replace a default only because the row lacks the column."""
+        signature = self.code.signature
+        for name in signature.optional.intersection(given).difference(self.code.options):
+            if not self.convention.is_batch:
+                if given[name] is None and self.is_lacking(samples[0], name):
+                    del given[name]
+            elif isinstance(given[name], list) and len(given[name]) == len(samples):
+                given[name] = self.with_default(function, name, given[name], samples)
+        if "empty" in samples[0]:  # the samples of a call have one row
+            columns = self.convention.passed_columns(samples[0]["row"], ()).keys() & given.keys()
+            defaults = {name: signature.defaults.get(name) for name in columns.difference(self.code.options)}
+            warn_of_empty_cells(function, defaults, samples[0])
+
+    def with_default(self, function: str, name: str, values: list[object], samples: list[Sample]) -> list[object]:
+        """Returns the list of a column with the default for each row that lacks it.
+
+        It stays a list, as in TRL, because code such as `zip(completions, tests)` also runs for these rows.
+        """
+        default = self.code.signature.defaults.get(name)
+        lacking = [value is None and self.is_lacking(sample, name) for value, sample in zip(values, samples)]
+        # In `bonus = bonus or [1] * n`, the default stands for the whole list, and a list of defaults is not what is meant.
+        may_mean_list = default is None or isinstance(default, (list, tuple))
+        if may_mean_list and any(lacking) and any(name in sample.get("absent", ()) for sample in samples):
+            warn(
+                f"{function} gets a list with {default!r:.80} for each completion in {name} if only other rows have that column. "
+                f"If the code expects such a list, remove the default. Otherwise make the default that of one completion, as in `{name}=1`"
+            )
+        return [default if is_lacking else value for value, is_lacking in zip(values, lacking)]
+
+    def is_lacking(self, sample: Sample, name: str) -> bool:
+        """Says whether a row lacks the column of a parameter. For the ground truth, the job can name another column."""
+        if name == self.truths.answer and "truth_column" in sample:
+            return lacks(sample, name) and lacks(sample, sample["truth_column"])
+        return lacks(sample, name)
 
     def offered(self, samples: list[Sample], environments: list[object], logs: Logs) -> Named:
         """Returns the values that come from the samples, without those for parameters that keep their defaults."""

@@ -99,6 +99,7 @@ class Reward:
             args, kwargs = self.arguments.by_position(self.convention, samples)
         else:
             kwargs = self.accepted(self.arguments.by_name(samples, environments, logs, step), samples[0])
+            self.arguments.keep_defaults(self.name, kwargs, samples)
         result = await call.run(function, *args, **kwargs)
         results = as_list(function, result, len(samples)) if is_batch else [result]
         if is_batch and isinstance(result, dict):

@@ -37,6 +37,7 @@ class Legacy:
     any_value_converts = False
     running_scores_add_up = False
     schemas_is_tool = False
+    null_replaces_default = False
 
 
 NAMES = [name for name in vars(Legacy) if not name.startswith("_")]

@@ -109,6 +109,11 @@ class Behaviors(TypedDict):
     running_scores_add_up: NotRequired[bool]
     schemas_is_tool: NotRequired[bool]
     sources_share_draws: NotRequired[bool]
+    null_replaces_default: NotRequired[bool]
+
+# env/python.columnAnswer, which Go reads.
+class ColumnAnswer(TypedDict):
+    reads: NotRequired[bool]
 
 # internal/content.Part, which Go writes.
 class ContentPart(TypedDict):
@@ -227,6 +232,7 @@ LoadedReward = TypedDict(
 # env/python.loadedTools, which Go reads.
 class LoadedTools(TypedDict):
     untyped: NotRequired[Sequence[str] | None]
+    converted: NotRequired[Mapping[str, str] | None]
 
 # env/python.Machine, which Go reads.
 class MachineAnswer(TypedDict):
@@ -328,6 +334,8 @@ class Sample(TypedDict):
     prompt_ids: NotRequired[list[int]]
     ids: NotRequired[list[int]]
     row: dict[str, Any]
+    absent: NotRequired[list[str]]
+    empty: NotRequired[list[str]]
     truth: Any
     seed: int
 
@@ -398,6 +406,8 @@ class SentFrame(TypedDict):
     seed: int
     text: NotRequired[str]
     call: NotRequired[StepCall]
+    absent: NotRequired[list[str]]
+    empty: NotRequired[list[str]]
     parts: NotRequired[dict[str, list[ContentPart]]]
     files: NotRequired[dict[str, str]]
 

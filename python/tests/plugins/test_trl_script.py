@@ -51,6 +51,17 @@ class FocusTrainerTest(ScriptTest):
                 model, length, rows_for(["First"]), ONE_GROUP, search=search, set=["reward.compares=true"]
             ).train()
 
+    def test_an_empty_cell_that_replaces_a_default_is_named(self):
+        def weighed(completions, bonus=5, hint=None, **_):
+            return [float(one is None) for one in bonus]
+
+        rows = Dataset.from_list([{**row, "bonus": None, "hint": None} for row in rows_for(["First"])])
+        trainer = self.ours(Model(self.tokenizer, {"First": [["a"]] * 4}), weighed, rows, ONE_GROUP)
+        trainer.train()
+        (told,) = pathlib.Path(trainer.args.output_dir).rglob("warnings.json")
+        self.assertRegex(told.read_text(), "weighed gets None for an empty cell of the column bonus")
+        self.assertNotIn("column hint", told.read_text())
+
     def test_each_branch_of_a_tree_has_its_own_environment(self):
         class Copied(Counter):
             branching = "copy"

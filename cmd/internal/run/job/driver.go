@@ -10,7 +10,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/order"
@@ -238,6 +241,7 @@ func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error
 // the name of each row for messages.
 func (s *Source) readRows(ctx context.Context, path string, origins []string) (tasks taskList, err error) {
 	other := &Source{Source: s.Source, Env: s.Env, Plan: new(*s.Plan)}
+	other.toolsChecked.Store(true) // s checks them, because only its warnings reach the user in each call
 	t := &other.Plan.Config.Tasks
 	t.Path = config.Paths{path}
 	t.Subset = ""
@@ -255,12 +259,16 @@ func (s *Source) readRows(ctx context.Context, path string, origins []string) (t
 			return errors.New("rows: each must be one task")
 		}
 		task.Origin = origins[len(tasks)]
+		task.Original.Empty = nullColumns(task)
 		task, err := s.withSettings(task)
 		if err != nil {
 			return err
 		}
 		tasks = append(tasks, task)
-		return other.playable(ctx, task)
+		if err := other.playable(ctx, task); err != nil {
+			return err
+		}
+		return s.warnOfUnreadTools(ctx, task)
 	})
 	if err != nil {
 		return nil, err
@@ -270,6 +278,17 @@ func (s *Source) readRows(ctx context.Context, path string, origins []string) (t
 		return tasks, nil // [Driven.CheckOnWorkers] makes the checks that need a sandbox
 	}
 	return tasks, err
+}
+
+// nullColumns returns the columns that are null in a row from a trainer. Trainers take their rows from tables, so
+// such a null may stand for a missing value.
+func nullColumns(t rollout.Task) (names []string) {
+	for name, value := range gjson.ParseBytes(t.OriginalRow()).ForEach {
+		if value.Type == gjson.Null {
+			names = append(names, strings.Clone(name.Str)) // without the memory of the row
+		}
+	}
+	return names
 }
 
 // freeWhenDriven matches the keys that the job of a trainer may change when it is resumed: where its weights come from,

@@ -109,7 +109,7 @@ func (p *Plan) eachRowOfSet(ctx context.Context, use func(*taskfile.Set, int, ro
 func (p *Plan) Rows(ctx context.Context, use func(row []byte) error) error {
 	if p.Config.Tasks.Path != nil {
 		return p.eachRowOfSet(ctx, func(set *taskfile.Set, i int, t rollout.Task, _ taskfile.Columns) error {
-			return p.useRow(set, i, t.Row, use)
+			return p.useRow(set, i, t.OriginalRow(), use)
 		})
 	}
 	return p.withEnv(ctx, func(e env.Env) error {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"focus/agent"
 	"focus/cmd/internal/run/engine"
@@ -38,6 +39,8 @@ type Source struct {
 	checked int
 	// checks runs the check of a row, and repeats it if the machine was short of resources.
 	checks throttle.Lane
+	// toolsChecked says that [Source.warnOfUnreadTools] has decided.
+	toolsChecked atomic.Bool
 	// firstUnchecked says that a worker must complete the check of the first rows.
 	firstUnchecked bool
 	// needs is what the environment asks of the job before it is probed. What the rewards ask is added when they are

@@ -80,6 +80,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.SchemasIsTool = true
 		b.SourcesShareDraws = true
 		b.HistoryLosesOpener = true
+		b.NullReplacesDefault = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true

@@ -48,7 +48,8 @@ var errLongRow = fmt.Errorf("longer than %d MiB: remove or shorten it", maxRow>>
 
 // batchWriter turns the rows of Arrow record batches into JSON.
 type batchWriter struct {
-	use func(Row) error
+	use  func(Row) error
+	note func(string)
 	// jsonLeaves says for each column of a Parquet file whether its texts are JSON.
 	jsonLeaves []bool
 	base64     string
@@ -59,7 +60,7 @@ type batchWriter struct {
 }
 
 func (r Reader) batchWriter() *batchWriter {
-	w := &batchWriter{use: r.Use, base64: r.Base64}
+	w := &batchWriter{use: r.Use, note: r.Note, base64: r.Base64}
 	if r.Pictures {
 		w.pictureLeaves = map[int]bool{}
 	}
@@ -67,6 +68,9 @@ func (r Reader) batchWriter() *batchWriter {
 }
 
 func (w *batchWriter) write(fields []arrow.Field, columns []arrow.Array, rows int) error {
+	if w.rows == 0 {
+		noteTypes(fields, w.note)
+	}
 	e := &encoders{jsonLeaves: w.jsonLeaves, base64: w.base64, pictureLeaves: w.pictureLeaves}
 	object := e.object(fields, columns)
 	for i := range rows {

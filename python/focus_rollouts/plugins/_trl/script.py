@@ -19,6 +19,7 @@ from ..._wire import JobError
 from .._jobfile import JobFile
 from . import prompts
 from .advantages import EPS, mean, needs_batch, over_batch, set_advantage
+from .defaults import lost_defaults
 from .episode import Episode
 from .generation import Generation, tools_of
 from .internals import Internals
@@ -148,6 +149,9 @@ class Script:
             raise ValueError(
                 "with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]"
             )
+        resets = [idle[0].reset for idle in self._generation.idle.values()]
+        for text in lost_defaults([*resets, *trainer.reward_funcs], rows):
+            trainer._player.warn("value-converted", text)
         template = prompts.write_template(trainer, folder, self._generation.prompt(0))
         # The jobs must restart, because a job reads the chat template only at its start.
         if template != self._template:

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from ...boundary.columns import task_pictures, with_images
 from ...boundary.declarations import Guesses, bound_keywords
+from ...boundary.defaults import lacks, warn_of_empty_cells
+from ...boundary.forms import warn
 from ...boundary.hints import MAX_WRAPPERS
 from ...boundary.signatures import Signature
 from ...runtime.behaviors import Legacy
@@ -98,6 +100,14 @@ def wrapped_resets(game: object) -> dict[str, Signature]:
 def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: object) -> dict[str, object]:
     """Returns the arguments that `reset` accepts: the columns of a row, and the values in `more` that no column replaces."""
     signature, offered = Signature.of(state.reset), {**more, **row}
+    for name in frame.get("absent", ()):
+        if name not in row or not lacks(frame, name):
+            continue
+        # The column `seed` of another row must not take this task's seed away.
+        if name in more:
+            offered[name] = more[name]
+        elif name in signature.optional:
+            del offered[name]
     if (
         "pictures" in signature.names
         and "pictures" not in row
@@ -112,6 +122,26 @@ def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: ob
             f"{type(state).__name__}.reset asks for {' and '.join(missing)}, but the row has only {', '.join(row) or 'no columns'}. "
             f"Rename the parameter. If only some rows have the column, give it a default value, such as {missing[0]}=None"
         )
-    return {
-        name: with_images(name, value, texts="parts" in frame) for name, value in signature.accepted(offered).items()
-    }
+    given = signature.accepted(offered)
+    warn_of_lost_defaults(state, signature, frame, {name for name in given if name in row and name not in more})
+    return {name: with_images(name, value, texts="parts" in frame) for name, value in given.items()}
+
+
+def warn_of_lost_defaults(state: Game, signature: Signature, frame: Frame, columns: set[str]) -> None:
+    """Warns of each default that is replaced by a value which may stand for a missing one. `reset` gets these columns."""
+    if "empty" not in frame and "absent" not in frame:
+        return
+    function = f"{type(state).__name__}.reset"
+    warn_of_empty_cells(function, {name: signature.defaults.get(name) for name in columns}, frame)
+    in_keywords = columns.intersection([*frame.get("absent", ()), *frame.get("empty", ())]).difference(signature.names)
+    if not in_keywords:
+        return
+    # **kwargs keep their None, and may reach the `reset` of a base class or of a wrapped game.
+    bases = {base.__name__: Signature.of(base.reset) for base in type(state).__mro__[1:] if "reset" in vars(base)}
+    for inner, reset in {**bases, **wrapped_resets(state)}.items():
+        for name in sorted(in_keywords):
+            if (default := reset.defaults.get(name)) is not None:
+                warn(
+                    f"{function} gets no value for the column {name} in its **kwargs, but {frame['row'][name]!r}. That can replace "
+                    f"the default of {inner}.reset. Give it the parameter `{name}={default!r:.80}`, or fill the column"
+                )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ...boundary.defaults import lacks
 from ...boundary.forms import as_flag
 from ...boundary.messages import for_wire, prompt_of
 from ...boundary.results import as_score
@@ -28,6 +29,8 @@ class SkyRL(Environment):
         kind = [] if isinstance(self.make, type) else [self.options.get("env_class") or row["env_class"]]
         turns = self.options.get("max_turns") or (row.get("extra_info") or {}).get("max_turns", 10)
         extras = {"max_turns": turns, **row}
+        if lacks(frame, "max_turns"):
+            extras["max_turns"] = turns
         extras = {key: value for key, value in extras.items() if key not in ("prompt", "env_class")}
         state = await self.new(call, *kind, env_config=DictConfig(self.options), extras=extras)
         messages, _ = await call.run(state.init, prompt_of(frame))
