@@ -5,16 +5,19 @@ from __future__ import annotations
 import ast
 import contextlib
 import enum
+import functools
 import json
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from .adapters.dspy_cache import switch_off_caches
+from .boundary.forms import converted, listed_text, shown
+from .boundary.messages import message_of
 from .boundary.results import NoScore, as_score, split_agents, split_result, text_of
 from .boundary.signatures import Signature, is_async
 from .runtime import clock
 from .runtime.blame import FATAL, JobError
-from .runtime.calls import Call, Randomness, Unsupported, value_or_error
+from .runtime.calls import FRAME, Call, Randomness, Unsupported, value_or_error
 from .runtime.files import import_module, locate, read_tree
 
 if TYPE_CHECKING:
@@ -25,6 +28,8 @@ if TYPE_CHECKING:
 
 
 LONGEST_OUTPUT = 1 << 20  # characters; focus hides secrets, and then cuts it to its own limit
+OUTPUT = "its output, or in it"
+PRINTED = "Rewards read it as Python prints it. Return a text, a number, or data that JSON can hold"
 OFFERED = ("row", "base_url", "api_key", "model", "prompt", "messages")
 FUNCTIONS: dict[str, tuple[Callable[..., Any], Signature]] = {}  # by the name that the caller gave
 # Each running rollout has its task here, and a function that returns its seconds so far.
@@ -117,43 +122,52 @@ def check_pictures(function: Callable[..., object], signature: Signature, argume
 
 def result_of(function: object, value: object) -> dict[str, object]:
     """Turns a program's result into its `output` and its `reward`. If the result is no score, `no_reward` says why."""
-    output = as_output(
-        value["output"]
-        if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"}
-        else value
-    )
+    has_both = isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"}
+    scored = score_in(function, value)
+    # Only focus knows whether the score counts. If it does not, [3, 5] is an answer, and no score that needs a warning.
+    if FRAME.get().pop("converted", None):
+        scored.setdefault("no_reward", f"the function returned {shown(value)}, and focus reads {scored.get('reward')}")
+    output = as_output(function, value["output"] if isinstance(value, dict) and has_both else value)
     # "0.5" can be a reward or an answer, so a text gets both `reward` and `no_reward`, and the job decides.
-    ambiguity = (
-        {"no_reward": f"the function returned the text {output[:80]!r}"} if isinstance(value, (str, bytes)) else {}
-    )
+    if isinstance(value, (str, bytes)):
+        scored["no_reward"] = f"the function returned the text {output[:80]!r}"
+    return {"output": output, **scored}
+
+
+def score_in(function: object, value: object) -> dict[str, object]:
+    """Returns the `reward` in a program's result with what belongs to it, or else `no_reward`."""
     try:
         value, agents = split_agents(function, value)
         score, rest = split_result(function, value, "score")
         if isinstance(value, dict):
             rest.pop("output", None)  # an answer such as 42 is no metric
-        return {"output": output, **ambiguity, **agents, **as_score(function, "reward", score, rest)}
+        return {**agents, **as_score(function, "reward", score, rest)}
     except (NoScore, OverflowError) as error:
-        return {"output": output, "no_reward": str(error), **ambiguity}
+        return {"no_reward": str(error)}
 
 
-def as_output(value: object) -> str:
+def as_output(function: object, value: object) -> str:
     """Returns a text or a number as it would be printed, and a collection, a dataclass or a pydantic model as JSON."""
+    # The JSON of a whole message stays the output, because rewards of earlier releases may parse it.
+    if message_of(value):
+        converted(function, OUTPUT, value, "The output is the whole message. Return its `content`, or json.dumps(...)")
     try:
-        value = as_plain(value)
+        value = as_plain(function, value)
         text = (
-            json.dumps(value, ensure_ascii=False, default=as_plain)
+            json.dumps(value, ensure_ascii=False, default=functools.partial(as_plain, function))
             if isinstance(value, (dict, list, tuple))
             else str(value)
         )
     except (TypeError, ValueError, RecursionError):
+        converted(function, OUTPUT, value, PRINTED)
         text = text_of(value)
     return "" if value is None else text[-LONGEST_OUTPUT:].encode(errors="replace").decode()
 
 
-def as_plain(value: Any) -> Any:
+def as_plain(function: object, value: Any) -> Any:
     """Returns what JSON can have in the place of a value."""
     if isinstance(value, enum.Enum):
-        return as_plain(value.value)
+        return as_plain(function, value.value)
     if value is None or isinstance(value, (str, int, float, dict, list, tuple)):
         return value
     if isinstance(value, bytes):
@@ -166,7 +180,11 @@ def as_plain(value: Any) -> Any:
         import dataclasses
 
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-    return value.tolist() if hasattr(value, "tolist") else str(value)
+    if hasattr(value, "tolist"):
+        return value.tolist()
+    if listed_text(value) is None:
+        converted(function, OUTPUT, value, PRINTED)
+    return str(value)
 
 
 async def used(frame: Frame) -> UsedAnswer:

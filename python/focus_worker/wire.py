@@ -143,7 +143,7 @@ class Wire:
             STOPS[frame["id"]] = self.loop.create_future()
         try:
             line: AnswerLine = {"ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
-            if "converted" in frame:
+            if frame.get("converted"):
                 line["converted"] = frame["converted"]
             if frame.get("timed"):
                 line["ran"] = round(frame.get("ran", 0.0), 3)

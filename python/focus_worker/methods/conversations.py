@@ -6,7 +6,9 @@ import json
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from ..boundary.forms import listed_text, shown, warn
 from ..boundary.values import native, plain
+from .forms import listed_messages
 
 if TYPE_CHECKING:
     from focus_rollouts.context import Message
@@ -62,11 +64,12 @@ class Conversation:
 
         `seed` has the copies of the task's first messages that the user's code has got as c.seed.
         """
-        if not isinstance(messages, (list, tuple)) or not messages:
+        listed = listed_messages(messages)
+        if not listed:
             raise BadMessage(f"{messages!r:.80} is no list of messages")
         origins = {id(copy): at for at, copy in enumerate(self.copies)}
         messages = without_second_seed(
-            list(messages), seed, lambda m: origins.get(id(m), len(seed)) < len(seed) and m in self.seed
+            listed, seed, lambda m: origins.get(id(m), len(seed)) < len(seed) and m in self.seed
         )
         described: list[MessageItem] = []
         expected = 0
@@ -156,6 +159,8 @@ def checked_parts(content: Any) -> list[NewPart]:
         parts = [
             (part["type"], part["text"] if part["type"] == "text" else part["image_url"]["url"]) for part in content
         ]
+        if not parts and not isinstance(content, (list, tuple)):
+            warn(f"a message has {shown(content)} as its `content`. focus takes it for an empty text. Write a text")
         if all(isinstance(value, str) for _, value in parts):
             return [{"text": value} if kind == "text" else {"image_url": {"url": value}} for kind, value in parts]
     except (KeyError, TypeError):
@@ -165,15 +170,29 @@ def checked_parts(content: Any) -> list[NewPart]:
     )
 
 
-def checked_call(call: Any) -> NewCall:
+def field_of(holder: Any, name: str) -> Any:
+    """Returns a key of a dict, or an attribute of an object such as OpenAI's tool call. It is None if there is none."""
+    return holder.get(name) if isinstance(holder, Mapping) else getattr(holder, name, None)
+
+
+def id_of(call: object) -> str:
+    given = field_of(call, "id")
+    if given and listed_text(given) is None:
+        advice = "focus takes it as Python prints it. Write a text"
+        warn(f"a tool call of a message has the id {shown(given)}. {advice}", topic="the id of a call")
+    return str(given or "")
+
+
+def checked_call(call: object) -> NewCall:
     try:
-        name, arguments = call["function"]["name"], call["function"]["arguments"]
+        function = field_of(call, "function")
+        name, arguments = field_of(function, "name"), field_of(function, "arguments")
         if isinstance(arguments, Respelled):
             arguments = arguments.written
         text = arguments if isinstance(arguments, str) else json.dumps(arguments, ensure_ascii=False, allow_nan=False)
         if isinstance(name, str) and isinstance(json.loads(text), dict):
-            return {"id": str(call.get("id") or ""), "function": {"name": name, "arguments": text}}
-    except (KeyError, TypeError, ValueError):
+            return {"id": id_of(call), "function": {"name": name, "arguments": text}}
+    except (TypeError, ValueError):
         pass
     raise BadMessage(
         f'has the call {call!r:.80}, which must be {{"id": ..., "function": {{"name": ..., "arguments": a JSON object}}}}'

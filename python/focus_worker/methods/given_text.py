@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..boundary.forms import listed_text
+from ..boundary.messages import role_of
 from .dialogue import BadValue, line_of, user_frame
+from .forms import listed_messages, warn_of_argument
 
 if TYPE_CHECKING:
     from .messages import ExpandRequest, HintMessage, ManagerInput, ManagerResult, Write
@@ -21,14 +24,18 @@ def checked_text(text: object, what: str) -> str:
         raise bad(f"{what} is {text!r:.80}, and must be a text")
     if len(text) > MAX_CHARACTERS:
         raise bad(f"{what} has {len(text):,} characters, which is far more than a model can read: give less")
+    if listed_text(text) is None:  # a member of an enum, which Python prints by its name
+        call, _, name = what.partition(": ")
+        warn_of_argument(call, name, text, f"The model reads {str(text)!r:.80}. Pass its `value`")
     return str(text)
 
 
 def hint_of(begin: object, say: object) -> ExpandRequest:
     """Checks `begin` and `say` of t.expand. An empty one is left out, so that the request matches older runs' logs."""
-    if not isinstance(say, (list, tuple)):
+    listed = listed_messages(say)
+    if listed is None:
         raise bad(f't.expand: say is {say!r:.80}, and must be a list such as [{{"role": "user", "content": "..."}}]')
-    messages = [checked_message(message, f"t.expand: say[{i}]") for i, message in enumerate(say)]
+    messages = [checked_message(message, f"t.expand: say[{i}]") for i, message in enumerate(listed)]
     hint: ExpandRequest = {}
     if text := checked_text(begin, "t.expand: begin"):
         hint["begin"] = text
@@ -41,7 +48,7 @@ def checked_message(message: object, what: str) -> HintMessage:
     if not isinstance(message, dict) or message.keys() != {"role", "content"}:
         raise bad(f"{what} is {message!r:.80}, and must be a dict with only `role` and `content`")
     return {
-        "role": checked_text(message["role"], f"{what}: role"),
+        "role": checked_text(role_of(message["role"]), f"{what}: role"),
         "content": checked_text(message["content"], f"{what}: content"),
     }
 

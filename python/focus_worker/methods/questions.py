@@ -14,6 +14,7 @@ from focus_rollouts.scoring import Call
 from ..boundary.typed_tools import TypedTool
 from ..boundary.values import native
 from .dialogue import BadValue, Dialogue
+from .forms import tool_text
 from .sampled import unpacked
 from .tools import is_mistake, tool_of, use_tool
 
@@ -126,7 +127,7 @@ class Question:
             if is_mistake(error):
                 return str(error)
             raise
-        return "Done." if returned is None else str(returned)
+        return tool_text(self.tools[call["name"]].method, returned)
 
 
 def is_tool(entry: bool | str | Callable[..., object]) -> bool:

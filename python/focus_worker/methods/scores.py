@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 from focus_rollouts.scoring import _SCORER, Score, TooLongError
 
+from ..boundary.forms import listed_flag
 from ..boundary.values import native
 from .conversations import BadMessage, checked
 from .dialogue import BadValue, Dialogue, line_of, user_frame
+from .forms import listed_messages
 
 if TYPE_CHECKING:
     from .messages import MessageItem, ScoreRequest, ScoreResult
@@ -52,11 +54,11 @@ class Scores:
     def __call__(
         self, messages: object, reply: object, top: object, begin: object, tools: object
     ) -> Coroutine[Any, Any, Score]:
-        top, tools = native(top), native(tools)
+        top, given_tools, tools = native(top), tools, listed_flag(tools)
         if isinstance(top, bool) or not isinstance(top, numbers.Integral) or not 0 <= int(top) <= MAX_TOP:
             refuse(f"top is {top!r:.80}, and must be a whole number from 0 to {MAX_TOP}")
-        if not isinstance(tools, bool):
-            refuse(f"tools is {tools!r:.80}, and must be True or False")
+        if tools is None:
+            refuse(f"tools is {given_tools!r:.80}, and must be True or False")
         if not isinstance(begin, str) or begin and not isinstance(reply, str):
             refuse("`begin` must be a text, before a reply that is a text. A sampled reply has its own beginning")
         if messages is None and (isinstance(reply, str) or not tools):
@@ -75,9 +77,10 @@ class Scores:
         return self.dialogue.request(call, lambda answer: score_of(answer, asked, int(top)))
 
 
-def new_messages(messages: object) -> list[MessageItem]:
-    if not isinstance(messages, (list, tuple)):
-        refuse(f"{messages!r:.80} is no list of messages")
+def new_messages(given: object) -> list[MessageItem]:
+    messages: list[Any] | None = listed_messages(given)
+    if messages is None:
+        refuse(f"{given!r:.80} is no list of messages")
     if not messages:  # the made-up input of a rehearsal can be the cause
         raise ValueError("score: the list of messages is empty")
     items = []

@@ -6,6 +6,7 @@ import numbers
 import types
 from typing import TYPE_CHECKING, Any
 
+from ..boundary.forms import converted
 from ..boundary.results import describe
 from ..boundary.signatures import is_async
 from ..runtime.blame import JobError
@@ -33,6 +34,11 @@ def planned_rollouts(value: object) -> int:
     if isinstance(value, bool) or not isinstance(value, numbers.Integral) or not 1 <= int(value) <= MAX_ROLLOUTS:
         raise Unsupported(f"`planned_rollouts` is {value!r:.80}, and must be a whole number from 1 to {MAX_ROLLOUTS}")
     return int(value)
+
+
+def are_paths(value: object) -> bool:
+    """Says whether a value has the form of the result of t.expand."""
+    return isinstance(value, list) and all(isinstance(path, list) for path in value)
 
 
 class Adapter:
@@ -87,7 +93,10 @@ class Adapter:
                 raise
             failed: SearchResult = {"doubt": "{line}: {type}: {message}".format(**describe(error))}
             return {"result": failed, "report": report()}
-        # Only a node of the tree counts as the answer. Any other value, such as the last paths, is ignored.
+        # Only a node of the tree counts as the answer. `return await t.expand(…)` is a usual way to end without one.
+        if returned is not None and not tree.has(returned) and not are_paths(returned):
+            advice = "focus ignores it. Return the last node of the rollout that you choose, or None"
+            converted(self.search, "its answer", returned, advice)
         result: SearchResult = {"answer": returned.id} if tree.has(returned) else {}
         if result and not returned.done:
             tree.warn("it has returned a node that is not `done`, which is no answer. Expand that node to its end")

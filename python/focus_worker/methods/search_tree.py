@@ -14,6 +14,7 @@ from focus_rollouts.search import Node, Tree
 from ..boundary.values import native
 from .conversations import BadMessage, Conversation, copy_of
 from .dialogue import BadValue, Dialogue, line_of, user_frame
+from .forms import flag_argument
 from .given_text import hint_of
 from .questions import Question
 from .sampled import NO_NOTES, unpacked
@@ -197,7 +198,7 @@ class GivenTree(Tree):
             refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 runs to the end")
         hint = hint_of(begin, say)
         unfinished = [node.id for node in starts if not node.done]
-        if (begin or say) and len(unfinished) < len(starts):
+        if hint and len(unfinished) < len(starts):
             self.warn(
                 f"{line_of(user_frame())}: t.expand gives no `begin` or `say` to a node that is `done`. "
                 "Expand an earlier node, such as node.parent, or leave this one out"
@@ -212,8 +213,8 @@ class GivenTree(Tree):
         call: ExpandRequest = {
             "nodes": unfinished,
             "steps": int(steps),
-            "train": bool(train),
-            "apart": bool(apart),
+            "train": flag_argument("t.expand", "train", train),
+            "apart": flag_argument("t.expand", "apart", apart),
             **hint,
         }
         return self._dialogue.request(call, lambda answer: self._paths(starts, answer))

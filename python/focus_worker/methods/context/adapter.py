@@ -25,6 +25,7 @@ from ...runtime.blame import JobError
 from ...runtime.calls import Unsupported, is_async_def
 from ..conversations import Conversation
 from ..dialogue import BadValue, Dialogue
+from ..forms import tool_text
 from ..loading import UNKNOWN, bind, code_object
 from ..questions import NoRoom
 from ..reads import declaration, names_used
@@ -33,7 +34,7 @@ from ..unshared import Unshared
 from .choice import built_in_section, find_manager
 from .compaction import OPEN_NAMES, ManagerCall, NoAttribute
 from .hooks import Hooks
-from .managers import keys_of, leaves, refuse_hooks, tool_names
+from .managers import keys_of, leaves, refuse_hooks, relieved, token_limit, tool_names, wants_final_answer
 from .operations import Operation, operations_of
 from .surprises import surprises
 
@@ -85,8 +86,8 @@ class Adapter:
             "in_reply": bool(self.compact) and in_reply,
             "declared": declared is not None,
             "surprises": list(surprises(owner, self.compact)),
-            "max_tokens": int(settings.max_tokens or 0),
-            "final_answer": bool(settings.final_answer),
+            "max_tokens": token_limit(settings),
+            "final_answer": wants_final_answer(settings),
         }
 
     def only_makes_coroutine(self, given: ManagerInput) -> bool:
@@ -184,7 +185,7 @@ class Adapter:
                 return call.state() if call.edited_messages() is None else {"unreturned": True, **call.state()}
             described = call.describe(messages, "the result of compact", call.line)
             if given["own_trigger"]:
-                c.state = self.trigger.relieve(c.state)
+                c.state = relieved(self.trigger, c.state)
             return {"messages": described, **call.state()}
 
         return call.dialogue.then(self.compact(c), finish)
@@ -199,7 +200,7 @@ def call_tool(call: ManagerCall, tool: TypedTool | Operation) -> ManagerResult |
             raise BadValue(
                 "a tool returns the text that the model reads. To change the conversation, set c.messages", call.line()
             )
-        result: ManagerResult = {"text": "Done." if returned is None else str(returned), **call.state()}
+        result: ManagerResult = {"text": tool_text(tool.method, returned), **call.state()}
         if (messages := call.edited_messages()) is not None:
             result["messages"] = call.describe(messages, "c.messages", call.line)
         return result

@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING, Any
 from focus_rollouts.context import Agent, Compaction, Message, Reply, Trigger
 from focus_rollouts.scoring import Score
 
+from ...boundary.forms import listed_text
 from ...boundary.values import StoredState, read_state
 from ..conversations import BadMessage, Conversation, copy_of
 from ..dialogue import BadValue, Dialogue, line_of, user_frame
+from ..forms import flag_argument, warn_of_argument
 from ..given_text import Writes
 from ..loading import code_object, definition_of
 from ..questions import Question
@@ -83,10 +85,12 @@ class Given(Compaction):
         line = line_of(user_frame())
         described = call.describe(messages, "c.ask", lambda: line)
         call.has_read = True
+        if model is not None and listed_text(model) is None:
+            warn_of_argument("c.ask", "model", model, "Pass a name of context.models, or None for the policy")
         request: QuestionRequest = {
             "messages": described,
             "max_tokens": max_tokens,
-            "train": bool(train),
+            "train": flag_argument("c.ask", "train", train),
             "model": str(model or ""),
         }
         question = Question(call.dialogue, "c.ask", line, request)

@@ -6,8 +6,9 @@ import inspect
 from collections.abc import Awaitable, Sequence
 from typing import TYPE_CHECKING, Any
 
-from focus_rollouts.context import ContextManager, ContextTools, EveryDecision, SparseCheckpoints, Trigger
+from focus_rollouts.context import AnyOf, ContextManager, ContextTools, EveryDecision, SparseCheckpoints, Trigger
 
+from ...boundary.forms import as_flag
 from ...boundary.hints import signature_of
 from ...boundary.signatures import is_async
 from ...runtime.calls import Unsupported
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
     from ..messages import ManagerHooks, ManagerResult
 
+FLAG = "its flag"
 MAY_WAIT = ("initialize", "operation")
 BRANCH_POINTS = {EveryDecision: "every_decision", SparseCheckpoints: "sparse"}
 
@@ -40,6 +42,10 @@ def hook_of(owner: object, name: str) -> Any:
     return method
 
 
+def fires(trigger: Trigger, prompt: Sequence[int], call: ManagerCall) -> bool:
+    return as_flag(trigger.fires, FLAG, trigger.fires(prompt, call.c.state))
+
+
 class Hooks:
     """The methods `should_compact`, `initialize` and `branch_points` of one manager."""
 
@@ -54,14 +60,14 @@ class Hooks:
             "branch_points": branch_points_of(owner),
         }
 
-    def decide(self, call: ManagerCall, own: Trigger | None) -> bool:
+    def decide(self, call: ManagerCall, own: AnyOf | None) -> bool:
         """Says whether to compact.
 
         `own` has the triggers that only Python can evaluate, and is None if the manager has no trigger.
         """
 
         def ask_trigger(prompt: Sequence[int]) -> bool:
-            return own is None or own.fires(prompt, call.c.state) or "fired" in call.given
+            return own is None or any(fires(one, prompt, call) for one in own.triggers) or "fired" in call.given
 
         prompt = tuple(call.conversation.prompt)
         if not self.should_compact:
@@ -70,7 +76,7 @@ class Hooks:
         wanted = self.should_compact(call.c, prompt)
         if inspect.isawaitable(wanted) or call.dialogue.unawaited:
             raise BadValue("`should_compact` cannot wait: do that in `compact`", definition_of(self.should_compact))
-        return bool(wanted)
+        return as_flag(self.should_compact, FLAG, wanted)
 
     def call_initialize(self, call: ManagerCall) -> ManagerResult | Awaitable[ManagerResult]:
         def finish(returned: object) -> ManagerResult:

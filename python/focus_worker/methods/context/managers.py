@@ -15,9 +15,11 @@ from focus_rollouts.context import (
     Turns,
 )
 
+from ...boundary.forms import converted, listed_flag, shown, warn
 from ...boundary.records import is_enum
 from ...boundary.signatures import is_async
 from ...boundary.values import native
+from ...runtime.behaviors import Legacy
 from ...runtime.calls import Unsupported
 from ..loading import definition_of
 
@@ -61,7 +63,36 @@ def keys_of(trigger: Trigger) -> BuiltInTrigger | None:
     (number,) = map(native, vars(trigger).values())
     if not isinstance(number, (int, float)) or not 1 <= number < 2**31:
         raise Unsupported(f"`trigger` has {trigger}, whose number must be at least 1")
+    # A fraction such as 0.8 * 8192 is exact for tokens: a prompt is longer than it if it is longer than its whole part.
+    if isinstance(number, bool) or type(trigger) is Turns and number != int(number):
+        warn(f"`trigger` has {trigger}. focus takes its number for {int(number)}. Write a whole number")
     return {"tokens": int(number)} if type(trigger) is PromptTokens else {"turns": int(number)}
+
+
+def relieved(own: AnyOf, state: object) -> object:
+    """Returns the state after each trigger has seen that `compact` has returned messages."""
+    for trigger in own.triggers:
+        before, state = state, trigger.relieve(state)
+        if state is None and before is not None:
+            converted(trigger.relieve, "the state", state, "c.state is None from then on. Return the state")
+    return state
+
+
+def token_limit(manager: ContextManager | type[ContextManager]) -> int:
+    """Returns the attribute `max_tokens` of a manager, or 0 for none."""
+    given = native(manager.max_tokens)
+    limit = int(given or 0)
+    if given is not None and (isinstance(given, bool) or given != limit):
+        warn(f"`max_tokens` of the manager is {shown(given)}. focus takes it for {limit or None}. Write a whole number")
+    return limit
+
+
+def wants_final_answer(manager: ContextManager | type[ContextManager]) -> bool:
+    given = manager.final_answer
+    flag = listed_flag(given)
+    if flag is None:
+        warn(f"`final_answer` of the manager is {shown(given)}. focus takes it for {bool(given)}. Write True or False")
+    return bool(given) if flag is None or Legacy.any_value_converts else flag
 
 
 def tool_names(kind: type) -> list[str]:
