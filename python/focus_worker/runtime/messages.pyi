@@ -109,6 +109,7 @@ class Behaviors(TypedDict):
     running_scores_add_up: NotRequired[bool]
     schemas_is_tool: NotRequired[bool]
     sources_share_draws: NotRequired[bool]
+    history_loses_opener: NotRequired[bool]
     null_replaces_default: NotRequired[bool]
 
 # env/python.columnAnswer, which Go reads.
