@@ -43,8 +43,8 @@ linters:
       - ^cmd/internal/cli/(parse|parse_test|parsecases|parsed|progress|progress_test|render|render_test|replay)\.go$
       - ^cmd/internal/cli/(run|schema|serve|shown|signal_test|summary|summary_test|tail|tasks|tasks_test|verify)\.go$
       - ^cmd/internal/cli/(view)\.go$
-      - ^cmd/internal/doctor/(actor|check|check_test|considered|considered_test|doc|doctor_test|examine|games)\.go$
-      - ^cmd/internal/doctor/(golden_test|models_test|report|rows_test|stops_test|template_test)\.go$
+      - ^cmd/internal/doctor/(considered_test|doc|doctor_test|examine|golden_test|models_test|report|rows_test)\.go$
+      - ^cmd/internal/doctor/(stops_test|template_test)\.go$
       - ^cmd/internal/e2e/jobs/(accept_test|credit_test|eval_test|folds_test|inspecttree_test|kit_test)\.go$
       - ^cmd/internal/e2e/jobs/(model_test|newenv_test|playonce_test|proposal_test|python_test|pythonenv_test)\.go$
       - ^cmd/internal/e2e/jobs/(rehearse_test|replay_test|resume_test|retries_test|reuse_test|run_test)\.go$
@@ -61,6 +61,7 @@ linters:
       - ^cmd/internal/run/rundir/(counts|metrics|replace|rundir_test)\.go$
       - ^cmd/internal/run/shaping/(shaping)\.go$
       - ^cmd/internal/run/tally/(tally|unread|unread_test)\.go$
+      - ^cmd/internal/run/trial/(actor|check|check_test|considered|games)\.go$
       - ^cmd/internal/run/unread/(unread|unread_test)\.go$
       - ^cmd/internal/serve/(admit|admit_test|backend|check|completions|completions_test|config|doc|errors)\.go$
       - ^cmd/internal/serve/(errors_test|fields|fuzz_test|mailbox|metrics|order|prompt|reply|run|run_test)\.go$
