@@ -107,7 +107,8 @@ func (r *jsonReader) value() (*yaml.Node, error) {
 	case json.Delim:
 		return n, r.collection(n, token)
 	case string:
-		n.Tag, n.Value, n.Style = "!!str", token, yaml.DoubleQuotedStyle
+		n.Tag, n.Value = "!!str", token
+		n.Style = yaml.DoubleQuotedStyle
 	case bool:
 		n.Tag, n.Value = "!!bool", strconv.FormatBool(token)
 	case json.Number:
@@ -124,7 +125,8 @@ func (r *jsonReader) value() (*yaml.Node, error) {
 
 // collection reads the rest of an array or an object into n.
 func (r *jsonReader) collection(n *yaml.Node, bracket json.Delim) error {
-	n.Kind, n.Tag, n.Style = yaml.SequenceNode, "!!seq", yaml.FlowStyle
+	n.Kind, n.Tag = yaml.SequenceNode, "!!seq"
+	n.Style = yaml.FlowStyle
 	if bracket == '{' {
 		n.Kind, n.Tag = yaml.MappingNode, "!!map"
 	}

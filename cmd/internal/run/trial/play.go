@@ -129,7 +129,8 @@ func (g *game) start(ctx context.Context, s script) (*actor, *agent.Agent, rollo
 	if s.compacts {
 		allowance = 2
 		var err error
-		if manager, err = forgetful(); err != nil {
+		manager, err = forgetful()
+		if err != nil {
 			return nil, nil, rollout.State{}, err
 		}
 	}
