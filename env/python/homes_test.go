@@ -90,7 +90,9 @@ func TestAGroupStaysInOneWorkerUnlessTheUserAllowsMore(t *testing.T) {
 }
 
 func TestASplitIsNeededOnlyIfAGroupQueuesBesideAnIdleWorker(t *testing.T) {
-	plain, async, other := &call{splittable: true}, &call{splittable: true, together: true}, &call{}
+	plain := &call{splittable: true}
+	async := &call{splittable: true, together: true}
+	other := &call{}
 	idle := slot{proc: &process{}}
 	for _, tc := range []struct {
 		name         string

@@ -53,6 +53,7 @@ func (h *Host) begin(s *slot, p *process) bool {
 		return false
 	}
 	s.proc, s.answered, s.pace = p, false, 0
+	s.ran = 0
 	loads := make([]*call, len(h.loaded))
 	for i, c := range h.loaded {
 		loads[i] = h.reload(s, c)
