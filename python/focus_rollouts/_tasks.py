@@ -98,6 +98,9 @@ class Tables(dict[str, Table]):
     def values_at(self, origin: str) -> Mapping[str, Any]:
         """Returns the values that differ from their JSON, for an origin such as `call-3/rows.jsonl:7`."""
         file, _, line = origin.rpartition(":")
+        # Thousands of calls can be open, so the table of a call is not searched for.
+        if of_call := self.get("/".join(file.split("/")[-2:])):
+            return of_call.own.get(int(line), {})
         for name, table in list(self.items()):
             if file.endswith(name):
                 return table.own.get(int(line), {})

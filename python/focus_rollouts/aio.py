@@ -6,10 +6,11 @@ import asyncio
 import contextlib
 import contextvars
 from collections.abc import AsyncIterator, Callable, Coroutine
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, ParamSpec, Self, TypeVar
 
 from . import _caller
+from ._across import ObjectTask
 from ._wire import Hangup, hangup
 from .batch import Batch
 from .job import Job, _pausing
@@ -32,6 +33,7 @@ class AsyncJob:
 
     def __init__(self, job: Job) -> None:
         self.job = job
+        self._object_task: ObjectTask | None = None
         self.play, self.evaluate = self._awaited(job.play), self._awaited(job.evaluate)
         self.update_weights, self.describe, self.close = (
             self._awaited(job.update_weights),
@@ -79,12 +81,21 @@ class AsyncJob:
             context.run(hangup.set, line)
             # In the loop's small pool, calls that wait would block the one that frees them.
             thread = ThreadPoolExecutor(1)
+            wait = self._wait_across_updates if kwargs.get("across_updates") else self._wait
             try:
-                return await _caller.wait_in_loop(
-                    lambda: thread.submit(lambda: context.run(call, *args, **kwargs)), self.job._link
-                )
+                return await wait(lambda: thread.submit(lambda: context.run(call, *args, **kwargs)))
             finally:
                 line()
                 thread.shutdown(wait=False)
 
         return run
+
+    async def _wait(self, start: Callable[[], Future[T]]) -> T:
+        return await _caller.wait_in_loop(start, self.job._link)
+
+    async def _wait_across_updates(self, start: Callable[[], Future[T]]) -> T:
+        if not self.job._link:
+            return await asyncio.wrap_future(start())
+        if not self._object_task or not self._object_task.takes_calls():
+            self._object_task = ObjectTask(self.job._link)
+        return await self._object_task.wait(start)

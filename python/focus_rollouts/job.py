@@ -7,7 +7,6 @@ import contextlib
 import contextvars
 import copy
 import functools
-import itertools
 import json
 import operator
 import os
@@ -22,6 +21,7 @@ import pyarrow as pa
 
 from . import _across, _caller, _guesses, _program, _tasks, _warnings, _wire
 from ._caches import cache_warning
+from ._folders import new_folder
 from ._keys import JobKeys, Keys
 from ._pictures import File, has_hash
 from ._wire import JobError
@@ -94,7 +94,7 @@ class Job:
             raise ValueError(f"max_steps: {max_steps} is less than 1")
         self._keys = Keys(path, keys, set)
         self._objects_are_elsewhere = False
-        made = "" if out else _new_folder(self._keys)
+        made = "" if out else new_folder(self._keys)
         out = out or made
         place = (os.path.realpath(out),) if out else (os.getcwd(), self._keys.file, *self._keys.settings, *args)
         if earlier := _started.get(place):  # a cell of a notebook runs again
@@ -113,6 +113,8 @@ class Job:
             trainer["ranks"] = 1 + len(self._keys.lines)
         unseen: _messages.JobFlags = {"set": self._keys.settings, "queue": queue, "trainer": trainer}
         self._link = _caller.Link(self._keys) if self._keys.objects else None
+        self._object_thread = _across.ObjectThread(self._link) if self._link else None
+        self._pausing_thread: int | None = None  # the thread that is inside `paused`
         self.pid: int | None = None
         self._run: Run | None = None
         self._warned: list[str] = []
@@ -183,6 +185,7 @@ class Job:
         job.url, job.key, job.pid = url, key, None
         job._run = None  # its folder may be on another machine
         job._keys, job._link = Keys(), None
+        job._object_thread = job._pausing_thread = None
         job._is_ready = True
         job._warned = []
         job._objects_are_elsewhere = job.describe().get("objects", False)
@@ -335,10 +338,12 @@ class Job:
         """
         self.pause()
         before, failed = _pausing.set(self), True
+        self._pausing_thread = threading.get_ident()
         try:
             yield
             failed = False
         finally:
+            self._pausing_thread = None
             _pausing.reset(before)
             self.resume(version, failed=failed)
 
@@ -425,13 +430,17 @@ class Job:
         return dict(json.loads(self._request(route, body, None).to_pybytes()))
 
     def _played(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
-        if _pausing.get() is self and route not in _across.ROUTES:
+        is_across = route in _across.ROUTES
+        # A call across updates waits for the end of the pause, which only the pause's own thread would never reach.
+        if self._pausing_thread == threading.get_ident() or _pausing.get() is self and not is_across:
             raise JobError("nothing is generated inside `paused`: ask after it")
         if self._objects_are_elsewhere:
             raise JobError(
                 "this job has objects, which run only while the `Job` that has started it waits: ask that one, or put the code into files"
             )
-        with self._blocking():
+        if is_across:
+            _across.allow_many_connections()
+        with contextlib.nullcontext() if _across.sleeps(route) else self._blocking():
             return self._request(route, body, timeout)
 
     def _request(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
@@ -449,16 +458,14 @@ class Job:
             raise JobError(
                 "an object of a job cannot wait for a job with objects, because they run one at a time: put the code of the second job into files"
             )
+        wait = _caller.wait if needs_objects or _caller.has_chores() else None
         try:
-            return _wire.request(
-                self.url,
-                self.key,
-                route,
-                body,
-                timeout,
-                _caller.wait if needs_objects or _caller.has_chores() else None,
-            )
+            if _across.sleeps(route):
+                return _wire.request(self.url, self.key, route, body, timeout, _across.wait_of(self._object_thread))
+            return _wire.request(self.url, self.key, route, body, timeout, wait)
         except JobError as error:
+            if route in _across.ROUTES and str(error).startswith("404 "):
+                raise JobError("across_updates: this build of focus is too old for it: upgrade it") from None
             if isinstance(body, dict) and "call" in body and 'unknown field "call"' in str(error):  # an older build
                 return self._send(route, {name: body[name] for name in body.keys() - {"call"}}, timeout)
             error.args = (_tasks.by_position(str(error)),)
@@ -484,17 +491,3 @@ def _assignments(settings: Settings) -> list[str]:
             f"{', '.join(keys.objects)} cannot be sent to a job that was started without objects: put the code into a file"
         )
     return keys.settings
-
-
-def _new_folder(keys: Keys) -> str:
-    """Makes a folder for a job that has no file and names none, so that it starts also after an edit."""
-    if keys.file != os.devnull or any(
-        setting.startswith(("name=", "output.dir=")) or setting.startswith("output=") and "dir" in setting
-        for setting in keys.settings
-    ):
-        return ""
-    for number in itertools.count(1):
-        with contextlib.suppress(FileExistsError):
-            os.makedirs(f"runs/job-{number}")
-            break
-    return f"runs/job-{number}"

@@ -208,28 +208,46 @@ def check_eval(found: Findings, run: Run, report: Json) -> None:
 
 def check_batches(found: Findings, run: Run, batches: list[Batch]) -> None:
     stored = {row["sample_id"]: row for row in run.rows}
-    columns = ["token_ids", "loss_mask", "logprobs", "advantages", "weights", "reward"]
     for step, (rows, metrics) in enumerate(batches):
-        for row in rows:
-            want = stored.pop(row["sample_id"], {})
-            check_fields(found, "batch", row, {column: want.get(column) for column in columns})
-        trees = grouped(rows, lambda row: row["tree_id"])
+        rollouts = check_batch(found, run, stored, (rows, metrics))
         found.equal(
             "groups of a batch",
-            [any(row["valid"] for row in tree) for tree in trees.values()],
+            [any(row["valid"] for row in tree) for tree in grouped(rows, lambda row: row["tree_id"]).values()],
             [True] * jobs.BATCH_GROUPS,
         )
-        rollouts = [r for r in counted(run) if r.last["tree_id"] in trees]
         found.need("staleness", all(min(turn.weights) >= step - 1 for r in rollouts for turn in r.turns))
-        means = {"reward/mean": mean(r.reward for r in rollouts), "success/mean": mean(r.solved for r in rollouts)}
-        if run.job.features["episode"] != "no":
-            # The numbers of one reward count also where another reward broke.
-            reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not r.rewound and not r.broke]
-            means[f"rewards/{jobs.episode_reward(run.job.features)}/replies"] = mean(
-                len(r.main_replies) for r in reporting
-            )
-        check_fields(found, "batch", metrics, means)
         found.met["batches"] += 1
+
+
+def check_step_across_updates(found: Findings, run: Run, step: Batch) -> None:
+    """`check_tokens` proves the version of each stored token, so these rows need only equal the stored ones."""
+    rows, metrics = step
+    rollouts = check_batch(found, run, {row["sample_id"]: row for row in run.rows}, step)
+    trees = grouped(rows, lambda row: row["tree_id"])
+    found.equal("groups across updates", (len(trees), metrics["groups"]), (run.job.tasks, run.job.tasks))
+    oldest = min((min(turn.weights) for r in rollouts for turn in r.turns), default=jobs.LAST_VERSION)
+    found.need("staleness across updates", metrics["staleness/max"] >= jobs.LAST_VERSION - oldest)
+    found.met["rollouts of open calls across an update"] += sum(
+        len({weights for turn in r.turns for weights in turn.weights}) > 1 for r in rollouts
+    )
+
+
+def check_batch(found: Findings, run: Run, stored: dict[str, Json], batch: Batch) -> list[Rollout]:
+    """Takes the batch's rows out of stored, because none may come twice. Returns the rollouts that count."""
+    rows, metrics = batch
+    columns = ["token_ids", "loss_mask", "logprobs", "advantages", "weights", "reward", "span_start", "span_version"]
+    for row in rows:
+        want = stored.pop(row["sample_id"], {})
+        check_fields(found, "batch", row, {column: want.get(column) for column in columns})
+    trees = {row["tree_id"] for row in rows}
+    rollouts = [r for r in counted(run) if r.last["tree_id"] in trees]
+    means = {"reward/mean": mean(r.reward for r in rollouts), "success/mean": mean(r.solved for r in rollouts)}
+    if run.job.features["episode"] != "no":
+        # The numbers of one reward count also where another reward broke.
+        reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not r.rewound and not r.broke]
+        means[f"rewards/{jobs.episode_reward(run.job.features)}/replies"] = mean(len(r.main_replies) for r in reporting)
+    check_fields(found, "batch", metrics, means)
+    return rollouts
 
 
 def hashes_of_pack(found: Findings, pack: focus_rollouts.Pack) -> list[int]:

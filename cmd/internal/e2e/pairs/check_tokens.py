@@ -167,7 +167,7 @@ def check_teacher(found: Findings, job: Job, turn: Turn) -> None:
     hashes = tokens.hashes(ids, pictures_of(row))[len(hint) :]
     possible_weights = [TEACHER_WEIGHTS]
     if job.features["teacher"] == "hint":  # the policy is its own teacher, with the weights that it has at that time
-        possible_weights = list(range(jobs.TRAINING_STEPS + 1)) if job.features["mode"] == "train" else [0]
+        possible_weights = list(range(jobs.LAST_VERSION + 1)) if job.features["mode"] == "train" else [0]
     if found.need("teacher_logprobs", row["teacher_logprobs"]):
         for i in range(turn.span.start, turn.span.stop):
             found.need(

@@ -21,6 +21,7 @@ DOCUMENT = "A large column. " * 300
 PICTURE_FOLDER = "shots"
 REPLY_TOKENS = 120
 TRAINING_STEPS = 3
+LAST_VERSION = TRAINING_STEPS + 2  # the further updates meet groups that go on across them
 BATCH_GROUPS = 2
 ADDED_WEIGHT = 0.25  # of each reward that adds to the first
 OBSERVER: Json = {"path": "last_reply.py", "name": "fragile", "weight": 0}

@@ -91,6 +91,7 @@ EVENTS = [
     "rewritten by prefix_summary",
     "rewritten by python",
     "rewritten by summarize",
+    "rollouts of open calls across an update",
     "rivals from Python",
     "scores of a manager",
     "steps that read the reasoning",

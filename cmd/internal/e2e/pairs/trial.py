@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, chdir, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -170,8 +171,11 @@ class Trial(ExitStack):
         self.found.equal("digest at another concurrency", alone["verified"]["digest"], want)
         self.found.equal("digest with two workers", self.run_on_two_workers()["verified"]["digest"], want)
 
-    def train(self) -> list[check_readers.Batch]:
-        """Takes batches one step off-policy, and changes the weights while replies are under way."""
+    def train(self) -> tuple[list[check_readers.Batch], check_readers.Batch | None]:
+        """Takes batches one step off-policy, and changes the weights while replies are under way.
+
+        Returns those batches, and then the result of `train_across_updates`.
+        """
         self.policy.during_reply = lambda: time.sleep(check_figures.TRAINING_PAUSE)
         batches = []
         with ExitStack() as stack:
@@ -189,10 +193,39 @@ class Trial(ExitStack):
                 for step in range(1, jobs.TRAINING_STEPS + 1):
                     batch = job.batch(groups=jobs.BATCH_GROUPS)
                     batches.append(([dict(row) for row in batch.rows()], batch.metrics))
-                    time.sleep(0.06)
-                    with job.paused(version=step):
-                        self.policy.weights = step
-        return batches
+                    self.update(job)
+            return batches, self.train_across_updates(job)
+
+    def update(self, job: focus_rollouts.Job) -> None:
+        time.sleep(0.06)
+        with job.paused(version=self.policy.weights + 1):
+            self.policy.weights += 1
+
+    def train_across_updates(self, job: focus_rollouts.Job) -> check_readers.Batch | None:
+        """Plays each task in a call of its own, as an asynchronous trainer does, and records them as one step.
+
+        Returns None for a job with a state, which focus must refuse.
+        """
+        tasks = [
+            (json.loads(line), name if self.features["mix"] != "no" else "")
+            for name in self.job.sources
+            for line in Path(f"{name}.jsonl").read_text().splitlines()
+        ]
+        if self.features["start"] != "no" or self.features["credit"] == "python":
+            try:
+                job.play([tasks[0][0]], source=tasks[0][1], across_updates=True)
+            except focus_rollouts.JobError as error:
+                self.found.need("refusal across updates", "train synchronously" in str(error), error)
+            else:
+                self.found.need("a state across updates", False)
+            return None
+        with ThreadPoolExecutor(len(tasks)) as threads:
+            calls = [threads.submit(job._play_group, row, source) for row, source in tasks]
+            while self.policy.weights < jobs.LAST_VERSION:
+                self.update(job)
+            groups, figures = zip(*(call.result() for call in calls))
+        metrics = job._record_step(figures, [], jobs.LAST_VERSION)
+        return [dict(row) for group in groups for row in group.rows()], metrics
 
     def checked_run(self) -> Run:
         run = Run(self.job, read_rows(Path("run")))
@@ -202,9 +235,11 @@ class Trial(ExitStack):
     def play(self) -> None:
         mode = self.features["mode"]
         if mode == "train":
-            batches = self.train()
+            batches, across = self.train()
             run = self.checked_run()
             check_readers.check_batches(self.found, run, batches)
+            if across:
+                check_readers.check_step_across_updates(self.found, run, across)
         else:
             summary = self.run() if mode == "run" else self.run_again()
             run = self.checked_run()

@@ -60,6 +60,10 @@ func (p named) Abilities() policy.Abilities {
 }
 
 func registry(script scripted.Script) *job.Registry {
+	return registryWith(func() policy.Policy { return named{scripted.New(script)} })
+}
+
+func registryWith(newPolicy func() policy.Policy) *job.Registry {
 	type keys struct {
 		APIKey string `yaml:"api_key"`
 	}
@@ -69,7 +73,7 @@ func registry(script scripted.Script) *job.Registry {
 		if k.APIKey != "" && k.APIKey != "open: sesame" {
 			return nil, fmt.Errorf("wrong key")
 		}
-		return named{scripted.New(script)}, nil
+		return newPolicy(), nil
 	})
 	config.Register(&r.Managers, "append_only", "", func(job.Deps, none) (contexts.Manager, error) { return contexts.AppendOnly{}, nil })
 	config.Register(&r.Strategies, "group", "", func(job.Deps, none) (search.Strategy, error) { return search.Group{Size: 2}.Strategy(), nil })

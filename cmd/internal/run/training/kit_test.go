@@ -85,7 +85,11 @@ func plan(t *testing.T, m *model, set ...string) *job.Plan {
 
 // start starts or continues a job in dir. It runs until end is called or the test ends.
 func start(t *testing.T, m *model, dir string, staleness int, set ...string) (s *Session, end func()) {
-	s, p := New(Config{MaxStaleness: staleness, Version: "0"}), plan(t, m, set...)
+	return startWith(t, Config{MaxStaleness: staleness, Version: "0"}, m, dir, set...)
+}
+
+func startWith(t *testing.T, c Config, m *model, dir string, set ...string) (s *Session, end func()) {
+	s, p := New(c), plan(t, m, set...)
 	p.Mode = job.Trainer{Driver: s}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
