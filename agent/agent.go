@@ -44,7 +44,7 @@ func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error)
 	}
 	ctx, held := kvslot.Begin(ctx)
 	defer held.End()
-	a = a.withPrefetch(ctx)
+	a = a.withPrefetch(ctx, nil)
 	defer a.prefetch.cancel()
 	for !s.Done() {
 		next, err := a.Advance(ctx, s)

@@ -32,7 +32,7 @@ func sharingQuotes(c *rollout.FoldConversation, folded rollout.List[rollout.Mess
 	if c == nil {
 		return nil
 	}
-	shared := &rollout.FoldConversation{Messages: c.Messages, Tools: c.Tools, MaxTokens: c.MaxTokens}
+	shared := &rollout.FoldConversation{Messages: c.Messages, Tools: c.Tools, MaxTokens: c.MaxTokens, Shortened: c.Shortened}
 	for _, pieces := range c.Contents {
 		shared.Contents = append(shared.Contents, splitAtQuotes(strings.Join(pieces, ""), folded))
 	}

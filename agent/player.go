@@ -39,6 +39,9 @@ type Expansion struct {
 	// Scored, when set, is called after each [Agent.Score] with the number of ids that the policy has read for it.
 	// Several calls can run at once.
 	Scored func(tokens int)
+	// Unused, when set, is called for each summary that was requested in the background and then not used. It gets the
+	// turns of the summary, which join no rollout. There are none if the request has ended without a reply.
+	Unused func([]*rollout.Turn)
 	// Replies, when set, is used instead of [Config].Replies.
 	Replies Replies
 	// Log has what the environment has answered in this branch, so that a retry or a resumed run does not ask
@@ -90,7 +93,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 		return path, err
 	}
 	if a.reachesFolds(&e) {
-		a = a.withPrefetch(ctx)
+		a = a.withPrefetch(ctx, e.Unused)
 		defer a.prefetch.cancel()
 	}
 	if err := a.giveHint(&s, e.Hint); err != nil {

@@ -18,6 +18,8 @@ type prefetcher struct {
 	ctx context.Context
 	// request is the background request for the planned notes. It is nil unless one was sent and is still wanted.
 	request *earlyRequest
+	// unused is [Expansion].Unused. It may be nil.
+	unused func([]*rollout.Turn)
 }
 
 // earlyRequest is a request for the notes of a planned fold, which runs in a goroutine of its own.
@@ -35,12 +37,12 @@ type earlyRequest struct {
 // withPrefetch returns the agent for one call of Run or Play, with a prefetcher if a context manager plans its folds.
 //
 //go:noinline
-func (a *Agent) withPrefetch(ctx context.Context) *Agent {
+func (a *Agent) withPrefetch(ctx context.Context, unused func([]*rollout.Turn)) *Agent {
 	if !a.manager.plans {
 		return a
 	}
 	out := new(*a)
-	out.prefetch = &prefetcher{ctx: ctx}
+	out.prefetch = &prefetcher{ctx: ctx, unused: unused}
 	return out
 }
 
@@ -79,24 +81,43 @@ func (r *earlyRequest) run(ctx context.Context, c *contexts.Compaction) {
 	r.answered = r.err == nil || unusable
 }
 
-// cancel ends the background request for notes, if there is one, and waits for its goroutine.
+// cancel ends the background request for notes, if there is one, and reports it as unused.
 func (f *prefetcher) cancel() {
 	if f == nil || f.request == nil {
 		return
 	}
-	f.request.stop()
-	<-f.request.done
+	r := f.finish()
+	turns := r.turns()
+	// A hook can give the summary, and then nothing was asked.
+	wasAsked := !r.answered || len(turns) > 0
+	if wasAsked && f.unused != nil {
+		f.unused(turns)
+	}
+}
+
+// finish ends the background request, waits for its goroutine, and returns the request.
+func (f *prefetcher) finish() *earlyRequest {
+	r := f.request
+	r.stop()
+	<-r.done
 	f.request = nil
+	return r
+}
+
+// turns returns the replies to a request that has ended, whether their notes are usable or not.
+func (r *earlyRequest) turns() []*rollout.Turn {
+	if unusable, ok := errors.AsType[*contexts.IncompleteError](r.err); ok {
+		return unusable.Turns
+	}
+	return r.result.Turns
 }
 
 // result returns the result of a planned fold. It waits for the background request if there is one, and otherwise asks
 // the policy for the notes.
 func (f *prefetcher) result(ctx context.Context, p *plan, c *contexts.Compaction) (contexts.Result, error) {
 	if f != nil && f.request != nil && f.request.plan == p {
-		r := f.request
-		r.wait(ctx)
-		f.cancel()
-		if r.answered {
+		f.request.wait(ctx)
+		if r := f.finish(); r.answered {
 			return r.result, r.err
 		}
 		// A failed background request is sent again, because the server may have been down only while

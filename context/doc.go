@@ -72,8 +72,8 @@
 //     fails, an error is returned.
 //  9. Only templates have placeholders. The same text in a conversation is left as it is.
 //  10. The conversation in the request of a fold is shortened until the window has room
-//     for the notes, with a mark where text is missing. After a compaction the prompt is
-//     sent, even if the trigger still fires.
+//     for the notes, with a mark where text is missing. The turns that stay are cut first.
+//     After a compaction the prompt is sent, even if the trigger still fires.
 //  11. A fold in place continues the ids of the last turn, and runs no tool of the task. If its
 //     notes could not have their whole limit, the conversation is retold instead.
 //  12. [PromptTokens] does not repeat a fold that freed nothing until another one would make room, or would halve the prompt.

@@ -9,6 +9,8 @@ import (
 
 	"focus/context/internal/summary"
 	"focus/env"
+	"focus/internal/branchdata"
+	"focus/internal/legacy"
 	"focus/rollout"
 )
 
@@ -20,6 +22,8 @@ type fold struct {
 	inquiry
 	m     *Summarize
 	turns []*rollout.Turn
+	// firstKept is the position of the first message that stays. It can move back if the retold conversation has gaps.
+	firstKept int
 	// shortened says that the retold conversation has gaps.
 	shortened bool
 	// limited says that a limit has ended the fold.
@@ -81,9 +85,31 @@ func (f *fold) askRetold(ctx context.Context, system, closing string) (rollout.S
 			return strings.Replace(f.m.cfg.TranscriptTemplate, "{transcript}", record, 1) + closing
 		},
 	}
+	if !branchdata.Get[legacy.Behaviors](&f.c.Rollout).NotesRequestCutEvenly {
+		request.findStaying = func() (parts, pictures int) {
+			f.firstKept = f.staysAfterGaps()
+			return len(record) - f.firstKept, picturesFrom(f.c.Messages, f.firstKept)
+		}
+	}
 	end, err := f.retell(ctx, request)
 	f.shortened = request.shortened
 	return end, err
+}
+
+// staysAfterGaps returns the position from which the messages are sure to stay if the request is shortened. The unread
+// ones belong to them only if they have room beside the longest notes: a result that was cut first, and is then
+// replaced, would be lost.
+func (f *fold) staysAfterGaps() int {
+	c := f.c
+	unread := c.unreadFrom()
+	if unread >= f.firstKept || c.MaxPrompt == 0 {
+		return f.firstKept
+	}
+	withoutNotes := f.m.memory(f.m.annotated(f.question.Begin, nil, c.State))
+	if c.leavesRoom(withoutNotes, unread, f.maxTokens) {
+		return unread
+	}
+	return f.firstKept
 }
 
 func (f *fold) hasWorkspace() bool { return f.env.ToolEnv == f.m.withStore }

@@ -21,6 +21,11 @@ type foldRequest struct {
 	record []string
 	// pictures are the pictures of the conversation, which the request shows before the transcript.
 	pictures []content.Labelled
+	// findStaying counts the last parts and the last pictures, which stay in the conversation after the fold. It can
+	// tokenize them, so it is called only before the first cut. It is nil if nothing stays, and after that call.
+	findStaying func() (parts, pictures int)
+	// stayingPictures counts those of the pictures that are still in the request.
+	stayingPictures int
 	// system is the system message of the request. user returns the text of the user message for a transcript.
 	system string
 	user   func(record string) string
@@ -28,7 +33,7 @@ type foldRequest struct {
 	// replies is the most tokens that the fold is expected to sample.
 	replies int
 	// shortened says that a part of the transcript or some pictures were left out, so that the request
-	// fits the context length.
+	// fits the context length, or because a tool result was too long.
 	shortened bool
 }
 
@@ -49,34 +54,65 @@ func (r foldRequest) mostlyPictures(record string) bool {
 }
 
 // retell asks for notes in a conversation of its own, which quotes a transcript. The transcript is shortened until the
-// context has room for the replies, and again whenever the server refuses the request as too long. Pictures are left
-// out whole, the oldest first, and their labels stay.
+// context has room for the replies, and again whenever the server refuses the request as too long. What stays after the
+// fold is cut first. Pictures are left out whole, and their labels stay.
 func (q *inquiry) retell(ctx context.Context, r *foldRequest) (rollout.State, error) {
-	text := summary.Join(r.record)
-	size := len(text)
+	draft := summary.NewDraft(r.record)
 	for {
-		first := r.render(text)
+		first := r.render(draft.Text())
 		keep := r.shareThatFits(first)
-		shortest := size <= shortestRecord && len(r.pictures) == 0
+		shortest := draft.Size() <= shortestRecord && len(r.pictures) == 0
 		if keep >= 1 || shortest {
 			q.prompts = first
 			end, err := q.ask(ctx, first.messages)
 			if err != nil || shortest || !refusedAsTooLong(end) {
+				r.markIfShortened(&end)
 				return end, err
 			}
 			// The server has refused the request, so the context length is unknown, or smaller than the policy says.
 			// Nothing tells by how much, so half is kept.
 			keep = 0.5
 		}
-		r.shortened = true
-		if size <= shortestRecord || r.mostlyPictures(text) {
-			n := len(r.pictures)
-			r.pictures = r.pictures[max(1, n-int(float64(n)*keep)):]
-			continue
-		}
+		r.shorten(draft, keep)
+	}
+}
+
+// shorten cuts the pictures or the transcript of the request, of which a share fits.
+func (r *foldRequest) shorten(draft *summary.Draft, keep float64) {
+	r.shortened = true
+	if r.findStaying != nil {
+		parts, pictures := r.findStaying()
+		r.findStaying = nil
+		draft.SetStaying(parts)
+		r.stayingPictures = min(pictures, len(r.pictures))
+	}
+	n := len(r.pictures)
+	surplus := max(1, n-int(float64(n)*keep))
+	isShortest := draft.Size() <= shortestRecord
+	switch {
+	case r.stayingPictures > 0:
+		surplus = min(surplus, r.stayingPictures)
+		r.stayingPictures -= surplus
+		r.pictures = r.pictures[:n-surplus]
+	case isShortest, !draft.HasStayingText() && r.mostlyPictures(draft.Text()):
+		r.pictures = r.pictures[surplus:] // the oldest go first
+	default:
 		// The share to keep was computed in tokens, but the size is in bytes. Cutting 3 % more leaves a margin.
-		size = max(shortestRecord, int(float64(size)*keep*0.97))
-		text = summary.Shorten(r.record, size)
+		draft.Shrink(max(shortestRecord, int(float64(draft.Size())*keep*0.97)))
+	}
+}
+
+// markIfShortened records in the first turn of a fold that its request was shortened. It changes the turn in place,
+// which is safe because no rollout has it yet.
+func (r *foldRequest) markIfShortened(end *rollout.State) {
+	if !r.shortened {
+		return
+	}
+	for t := range end.Turns() {
+		if t.Fold != nil {
+			t.Fold.Shortened = true
+			return
+		}
 	}
 }
 

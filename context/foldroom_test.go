@@ -48,7 +48,8 @@ func (p glancing) Prepare(messages []rollout.Message, tools []rollout.ToolSchema
 	return prompt, err
 }
 
-func TestSmallPicturesAreLeftOutWhenTheRecordCannotGetShorter(t *testing.T) {
+// onePictureAtATime returns an agent whose server refuses a request with several pictures.
+func onePictureAtATime(t *testing.T, c contexts.SummarizeConfig) *agent.Agent {
 	model := scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 		switch {
 		case c.N > 50:
@@ -59,13 +60,18 @@ func TestSmallPicturesAreLeftOutWhenTheRecordCannotGetShorter(t *testing.T) {
 		return append(scripted.Encode("notes"), scripted.IMEnd), nil
 	})
 	a, err := agent.New(agent.Config{
-		Policy: glancing{seeing{model}}, Env: environment(t, envConfig{}), Context: summarize(t, contexts.SummarizeConfig{MaxReplyTokens: 100}),
+		Policy: glancing{seeing{model}}, Env: environment(t, envConfig{}), Context: summarize(t, c),
 	})
 	require.NoError(t, err)
+	return a
+}
+
+func TestSmallPicturesAreLeftOutWhenTheRecordCannotGetShorter(t *testing.T) {
+	a := onePictureAtATime(t, contexts.SummarizeConfig{MaxReplyTokens: 100})
 	s, err := a.Compact(t.Context(), afterPictures(t, a))
 	require.NoError(t, err)
 	require.Equal(t, 1, s.Folds())
-	assert.Equal(t, "c", pictureNames(s.Last().Context), "the oldest are left out")
+	assert.Equal(t, "b", pictureNames(s.Last().Context), "c stays after the fold, and of the others the oldest are left out")
 }
 
 // The parser trims the blanks from the text of a reply, but the prompt has their ids.

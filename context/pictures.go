@@ -32,3 +32,12 @@ func labelPictures(messages []rollout.Message) ([]rollout.Message, []content.Lab
 	out := labels.Messages(messages)
 	return out, labels.Pictures[max(0, len(labels.Pictures)-picture.MaxInRollout):]
 }
+
+// picturesFrom counts the pictures that a fold shows for the messages from a position on.
+func picturesFrom(messages []rollout.Message, at int) int {
+	var labels content.Labels
+	labels.Messages(messages[:at])
+	before := len(labels.Pictures)
+	labels.Messages(messages[at:])
+	return len(labels.Pictures) - before
+}

@@ -73,10 +73,10 @@ func TestWhichPicturesAFoldShowsAndKeeps(t *testing.T) {
 	}{
 		{"summarize", retold, 0, "Tabc", "T"},
 		{"with a kept turn", summarize(t, contexts.SummarizeConfig{KeepTurns: 1}), 0, "Tabc", "Tc"},
-		{"the oldest does not fit", retold, 15_000, "abc", "Tc"},
-		{"two do not fit", retold, 11_000, "bc", "Tc"},
+		{"one does not fit", retold, 15_000, "Tab", "Tc"},
+		{"two do not fit", retold, 11_000, "ab", "Tc"},
 		{"the unread one cannot stay", retold, 7000, "c", "T"},
-		{"guided, and retold", guided(t, 1), 15_000, "abc", "Tc"},
+		{"guided, and retold", guided(t, 1), 15_000, "Tab", "Tc"},
 		{"prefix_summary", prefix(t, contexts.PrefixSummaryConfig{KeepRecentTokens: 6000}), 0, "Tab", "Tc"},
 		{"mask_observations", mask(t, contexts.MaskConfig{Keep: new(2)}), 0, "", "Tbc"},
 		{"keep_recent", recent(t, 2, contexts.Turns{}), 0, "", "Tc"},

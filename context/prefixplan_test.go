@@ -465,3 +465,44 @@ func TestBackgroundTokensAreChecked(t *testing.T) {
 	require.ErrorContains(t, m.CheckPolicy(scripted.NewWindow(scripted.Say("x"), 4000)), "background_tokens: 32768")
 	require.Equal(t, 750, prefix(t, contexts.PrefixSummaryConfig{BackgroundTokens: 1200, Window: 4000}).Config().KeepRecentTokens)
 }
+
+// The model's own count is the oracle.
+func TestEachSampledTokenIsInTheRolloutOrReportedAsUnused(t *testing.T) {
+	masks := contexts.MaskConfig{Trigger: contexts.Turns{Every: 1}, Keep: new(7)}
+	for name, c := range map[string]struct {
+		model               *pager
+		masks               bool
+		finished, cancelled bool
+	}{
+		"the rollout ends first":   {model: &pager{pages: 8}, finished: true},
+		"unusable notes":           {model: &pager{pages: 8, unusable: true}, finished: true},
+		"some are used":            {model: &pager{pages: 17}, finished: true},
+		"masking drops each plan":  {model: &pager{pages: 12}, masks: true, finished: true},
+		"the request is cancelled": {model: &pager{pages: 8, onSummary: taking(time.Hour)}, cancelled: true},
+		"none is asked for":        {model: &pager{pages: 2}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				managers := []contexts.Manager{prefix(t, early())}
+				if c.masks {
+					managers = append(managers, mask(t, masks))
+				}
+				var finished, cancelled, tokens int
+				count := func(turns []*rollout.Turn) {
+					if len(turns) == 0 {
+						cancelled++
+						return
+					}
+					finished++
+					tokens += len(turns[0].Sampled())
+				}
+				path, err := c.model.agent(t, agent.Config{}, managers...).Play(t.Context(), agent.Expansion{Branch: "0", Unused: count})
+				require.NoError(t, err)
+				end := path[len(path)-1].State
+				require.Equal(t, c.model.sampled, end.Generated()+tokens)
+				require.Equal(t, c.finished, finished > 0)
+				require.Equal(t, c.cancelled, cancelled > 0)
+			})
+		})
+	}
+}

@@ -64,6 +64,7 @@ func (m *PrefixSummary) request(c *Compaction, older []rollout.Message, maxToken
 	return &foldRequest{
 		agent: c.Agent, record: results.Record(record), pictures: pictures, replies: maxTokens,
 		system: cmp.Or(m.cfg.Instruction, summary.System), user: user,
+		shortened: slices.ContainsFunc(record, summary.IsCutInRecord),
 	}
 }
 

@@ -190,7 +190,7 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	if m.cfg.FoldWorkspace != nil && ws != nil {
 		defer func() { err = errors.Join(err, ws.Close()) }()
 	}
-	f := &fold{m: m, inquiry: inquiry{
+	f := &fold{m: m, firstKept: firstKept, inquiry: inquiry{
 		c: &c, env: foldEnv{ToolEnv: foldTools()}, workspace: ws,
 		sampling: m.cfg.Sampling, maxTokens: m.MaxNotesTokens(c.Agent), steps: m.cfg.MaxInteractions,
 	}}
@@ -204,6 +204,7 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	}
 	notes = m.annotated(notes, f.stored, state)
 	memory := m.memory(notes)
+	firstKept = f.firstKept
 	// The request had gaps, so the model may never have seen the newest results.
 	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(memory, unread, 0) {
 		firstKept = unread

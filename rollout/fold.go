@@ -12,4 +12,6 @@ type FoldConversation struct {
 	// MaxTokens is the limit that the context manager has set for the reply. The budget of the rollout can have lowered
 	// the limit of the request.
 	MaxTokens int
+	// Shortened is set in the first turn of a fold whose request lacks a part of the conversation that it quotes.
+	Shortened bool `json:",omitempty"`
 }

@@ -157,4 +157,6 @@ type Behaviors struct {
 	HistoryLosesOpener bool `json:"history_loses_opener,omitempty"`
 	// NullReplacesDefault gives None to a parameter whose column the row lacks, also if the parameter has a default.
 	NullReplacesDefault bool `json:"null_replaces_default,omitempty"`
+	// NotesRequestCutEvenly shortens the turns that stay after a fold no sooner than those that its notes replace.
+	NotesRequestCutEvenly bool `json:"notes_request_cut_evenly,omitempty"`
 }

@@ -71,13 +71,19 @@ func (l LongResults) Record(messages []rollout.Message) []string {
 			add("[Assistant tool calls]", strings.Join(calls, "; "))
 		case rollout.RoleTool:
 			text := m.Content
-			if !m.Summary { // the notes of a guided fold are all that is left of the earlier turns
+			if IsCutInRecord(m) {
 				text = l.cut(text)
 			}
 			add("[Tool result]", text)
 		}
 	}
 	return parts
+}
+
+// IsCutInRecord reports whether a record shows only a part of a message.
+func IsCutInRecord(m rollout.Message) bool {
+	// The notes of a guided fold stay whole, because they are all that is left of the earlier turns.
+	return m.Role == rollout.RoleTool && !m.Summary && utf8.RuneCountInString(m.Content) > ToolResultMaxChars
 }
 
 // callText writes a call as name(key=value, …), with the arguments in their order.
@@ -102,9 +108,6 @@ func callText(c rollout.ToolCall) string {
 
 func (l LongResults) cut(text string) string {
 	missing := utf8.RuneCountInString(text) - ToolResultMaxChars
-	if missing <= 0 {
-		return text
-	}
 	mark := func(builtIn string) string {
 		return strings.ReplaceAll(cmp.Or(l.Mark, builtIn), "{characters}", strconv.Itoa(missing))
 	}

@@ -81,6 +81,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.SourcesShareDraws = true
 		b.HistoryLosesOpener = true
 		b.NullReplacesDefault = true
+		b.NotesRequestCutEvenly = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true
