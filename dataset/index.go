@@ -105,6 +105,8 @@ type Entry struct {
 	Hacked bool
 	// Failure is the cause if the infrastructure failed.
 	Failure string
+	// Errors has a line for that failure, and for each error of the environment or a reward; see [Entry.ErrorExcerpts].
+	Errors string
 	// Invalid says why a row of the rollout is not trained.
 	Invalid string
 	// Turns does not count the turns of folds. Folds counts the rewrites of the context, with or without notes.

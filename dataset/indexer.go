@@ -101,6 +101,9 @@ func (b *indexer) sample(batch int, s *Sample) error {
 	}
 	b.rows = append(b.rows, s)
 	if s.IsLastRow {
+		for _, err := range ErrorsOf(b.rows) {
+			e.addError(err)
+		}
 		b.countFolds(t, e)
 	}
 	for _, turn := range s.Info.Turns {
@@ -219,7 +222,12 @@ func (b *indexer) finish(notes unplayedTrees) {
 			t.Error = u.Error
 		}
 		stop, cause, _ := strings.Cut(n.status, ":")
-		b.Rollouts = append(b.Rollouts, Entry{Tree: b.trees[at.tree], Node: at.node, Stop: rollout.StopReason(stop), Failure: cause, Invalid: InvalidFailed})
+		e := Entry{Tree: b.trees[at.tree], Node: at.node, Stop: rollout.StopReason(stop), Failure: cause, Invalid: InvalidFailed}
+		if cause != "" {
+			// The note repeats the cause.
+			e.addError(RolloutError{Cause: cause, Detail: strings.Replace(notes[at.tree].Error, cause+": ", "", 1)})
+		}
+		b.Rollouts = append(b.Rollouts, e)
 	}
 	b.Rollouts = slices.Clip(b.Rollouts)
 	b.share()

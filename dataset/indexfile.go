@@ -16,7 +16,7 @@ import (
 
 const (
 	// indexFormat is part of the names in the cache. It changes with the fields of [Part].
-	indexFormat = "11"
+	indexFormat = "12"
 	// minCached is the size in bytes from which an index is kept: to read a smaller shard
 	// takes no time.
 	minCached = 4 << 20
@@ -64,7 +64,7 @@ func (p *Part) share() {
 	same := map[string]string{}
 	for i := range p.Rollouts {
 		e := &p.Rollouts[i]
-		for _, s := range []*string{&e.Tools, &e.Mistakes, &e.Versions, &e.Failure, &e.Invalid, (*string)(&e.Stop)} {
+		for _, s := range []*string{&e.Tools, &e.Mistakes, &e.Versions, &e.Failure, &e.Errors, &e.Invalid, (*string)(&e.Stop)} {
 			if have, ok := same[*s]; ok {
 				*s = have
 			} else {

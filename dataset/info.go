@@ -119,6 +119,9 @@ type FailureInfo struct {
 // VolatileInfo has messages of servers, with names, ports and durations.
 type VolatileInfo struct {
 	FailureDetail string `json:"failure_detail,omitempty"`
+	// EnvFailure is set if the environment's own code has failed, and FailureDetail is then its message. Only the last
+	// row of a rollout has it.
+	EnvFailure *FailureInfo `json:"env_failure,omitempty"`
 	// RewardFailures has the messages of the rewards that broke, by their names.
 	RewardFailures map[string]string `json:"reward_failures,omitempty"`
 	// Report is the output of the tests of a terminal task or a code task. Only the last row of a rollout has it.

@@ -91,6 +91,7 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 			if f := s.Info.Failure; f != nil {
 				fmt.Fprintf(&b, "  failure: %s (%s)\n", f.Cause, f.Class)
 			}
+			writeErrors(&b, rows)
 			in.program(&b, rows[len(rows)-1])
 		}
 		whole, err := s.WithFoldMessages(rows)

@@ -33,6 +33,7 @@ type Query struct {
 //	valid:no  valid:yes                  whether all rows can be trained
 //	is:fold  is:failed  is:truncated     folded, failed, truncated by a limit (also is:cut)
 //	is:zero-variance                     all rollouts of its task have the same reward (also is:flat)
+//	is:error                             failed, or the environment or a reward had an error
 //	is:hack                              a reward hack was caught
 //	is:probe                             only estimates a value
 //	"some text"                          see Query.Text
@@ -182,7 +183,7 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 		case value == "rolled-back":
 			return func(p *Part, e *Entry) bool { return use(p, e).RolledBack }, nil
 		}
-		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:truncated, is:zero-variance, is:hack, is:probe, is:dropped or is:rolled-back", value)
+		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:error, is:truncated, is:zero-variance, is:hack, is:probe, is:dropped or is:rolled-back", value)
 	}
 	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, step, version, source, task, stop, call, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
 }
@@ -190,6 +191,7 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 var states = map[string]func(*Part, *Entry) bool{
 	"fold":   func(_ *Part, e *Entry) bool { return e.Folds > 0 },
 	"failed": func(_ *Part, e *Entry) bool { return e.Stop == rollout.StopFailed },
+	"error":  func(_ *Part, e *Entry) bool { return e.Errors != "" },
 	"cut":    func(_ *Part, e *Entry) bool { return e.Truncated },
 	"flat":   func(p *Part, e *Entry) bool { return p.Trees[e.Tree].ZeroSpread },
 	"hack":   func(_ *Part, e *Entry) bool { return e.Hacked },

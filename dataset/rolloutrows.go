@@ -156,6 +156,7 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 		s.Info.Failure, v.FailureDetail = &FailureInfo{f.Class, f.Cause}, strings.ToValidUTF8(f.Detail, "\uFFFD")
 	}
 	if end := st.BrokenEnd(); last && end != nil && end.Failure != nil {
+		v.EnvFailure = &FailureInfo{end.Failure.Class, end.Failure.Cause}
 		v.FailureDetail = strings.ToValidUTF8(end.Failure.Detail, "\uFFFD")
 	}
 	var err error
@@ -174,7 +175,7 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	if last && st.Output != nil {
 		v.Output = strings.ToValidUTF8(*st.Output, "\uFFFD")
 	}
-	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" || v.Output != "" || v.Diffs != nil || v.Metrics != nil {
+	if v.FailureDetail != "" || v.EnvFailure != nil || v.RewardFailures != nil || v.Report != "" || v.Output != "" || v.Diffs != nil || v.Metrics != nil {
 		s.Info.Volatile = &v
 	}
 	if last && r.kept != nil {

@@ -62,10 +62,17 @@ type Summary struct {
 	Folds         int `json:"folds"`
 	ToolCalls     int `json:"tool_calls"`
 	SampledTokens int `json:"sampled_tokens"`
-	// Stops counts rollouts by stop reason, and Failures the failed ones by
-	// cause.
-	Stops    map[rollout.StopReason]int `json:"stops"`
-	Failures map[string]int             `json:"failures"`
+	// UnusedSummaryTokens counts the tokens of background summaries that no rollout has used. SampledTokens lacks them.
+	UnusedSummaryTokens int `json:"unused_summary_tokens,omitempty"`
+	// Stops counts rollouts by stop reason.
+	Stops map[rollout.StopReason]int `json:"stops"`
+	// Failures counts each [RolloutError] by its cause, and FirstErrors describes the first one of each cause.
+	// [Run.Summary] also counts the errors of tries that were repeated, as the job does. Retries counts those tries.
+	Failures    map[string]int    `json:"failures"`
+	FirstErrors map[string]string `json:"first_errors,omitempty"`
+	Retries     int               `json:"retries,omitempty"`
+	// Mistakes counts the mistakes that the model was told about, such as tool_raised, by their cause.
+	Mistakes map[string]int `json:"mistakes,omitempty"`
 	// First has the first rollouts, and Matching counts all that could be in it.
 	First    []RolloutLine `json:"first"`
 	Matching int           `json:"matching"`
@@ -80,7 +87,7 @@ type RolloutLine struct {
 	Stop      rollout.StopReason `json:"stop_reason"`
 	Source    string             `json:"source,omitempty"`
 	Truncated bool               `json:"truncated,omitempty"`
-	// Failure says why the rollout failed. If that was before its first turn, ID is empty.
+	// Failure says why the rollout failed, or gives its first other error. ID is empty if it failed before its first turn.
 	Failure string `json:"failure,omitempty"`
 }
 
@@ -98,6 +105,7 @@ func (r *Run) Summary(q Query, limit int) (Summary, error) {
 	out := Summarize(parts, q, limit)
 	out.RunID, out.Model, out.State = r.Manifest.RunID, md.Model, r.Manifest.State
 	out.Finished = r.Manifest.Finished
+	out.takeJobCounts(r.Manifest)
 	return out, nil
 }
 
@@ -113,6 +121,7 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 	for _, p := range parts {
 		out.Tasks += len(p.Trees)
 		out.countLeftOut(p)
+		out.countMistakes(p)
 		for _, t := range p.Trees {
 			out.SampledTokens, out.ToolCalls, out.Folds = out.SampledTokens+t.Tokens, out.ToolCalls+t.ToolCalls, out.Folds+t.Folds
 			task := [2]string{t.Source, string(t.Task)}
@@ -123,9 +132,7 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 		}
 		for i := range p.Rollouts {
 			e := &p.Rollouts[i]
-			if e.Failure != "" {
-				out.Failures[e.Failure]++
-			}
+			out.countErrors(p, e)
 			if e.Probe {
 				out.Probes++
 				continue
@@ -169,6 +176,9 @@ func (e *Entry) line(p *Part) RolloutLine {
 	if e.ID == "" {
 		l.Failure = cmp.Or(t.Error, e.Failure)
 	}
+	if l.Failure == "" && e.Errors != "" {
+		l.Failure = e.ErrorExcerpts()[0].Headline()
+	}
 	if e.Scored {
 		l.Reward = &e.Reward
 	}
@@ -200,6 +210,9 @@ func (s Summary) WriteText(w io.Writer) error {
 		b.WriteString(", ")
 	}
 	fmt.Fprintf(&b, "%s, %s, %s\n", counted(s.ToolCalls, "tool call"), counted(s.Folds, "fold"), counted(s.SampledTokens, "sampled token"))
+	if s.UnusedSummaryTokens > 0 {
+		fmt.Fprintf(&b, "unused     %d more tokens in background summaries\n", s.UnusedSummaryTokens)
+	}
 	if s.Scored > 0 {
 		fmt.Fprintf(&b, "reward     mean %.3f; above %g: %d of %d scored (%.1f %%)\n",
 			s.MeanReward, s.SolvedAbove, s.Successes, s.Scored, 100*float64(s.Successes)/float64(s.Scored))
@@ -218,9 +231,7 @@ func (s Summary) WriteText(w io.Writer) error {
 	for _, stop := range slices.Sorted(maps.Keys(s.Stops)) {
 		fmt.Fprintf(&b, "  %6d   %s: %s\n", s.Stops[stop], stop, stop.Sentence())
 	}
-	for _, cause := range slices.Sorted(maps.Keys(s.Failures)) {
-		fmt.Fprintf(&b, "  %6d   failed by %s\n", s.Failures[cause], cause)
-	}
+	s.writeErrors(&b)
 	if len(s.First) < s.Matching {
 		fmt.Fprintf(&b, "the first %d of %d rollouts:\n", len(s.First), s.Matching)
 	}

@@ -7,25 +7,63 @@ from types import ModuleType
 from typing import Any
 
 from ._episodes import Json
+from ._errors import Error, Unplayed, errors_of, mistakes_of
 from ._stored_earlier import StoredRow
 from .scoring import Episode, _text_of
 
 _EXACT_IN_FLOAT = 2**53
 
 
-def frame_of(pandas: ModuleType, rollouts: Iterable[tuple[Episode, list[StoredRow]]]) -> Any:
-    """A column of the tasks has the same name in all lines. It gets `row/` before it until that name is free."""
-    lines, tasks = [], []
+def frame_of(
+    pandas: ModuleType, rollouts: Iterable[tuple[Episode, list[StoredRow]]], unplayed: Iterable[Unplayed]
+) -> Any:
+    """A column of the tasks has the same name in all lines. It gets `row/` before it until that name is free.
+
+    The rollouts without a row come last, so that the others keep the places that they have among the episodes.
+    """
+    lines, tasks, errors = [], [], []
     for episode, rows in rollouts:
         lines.append(_line_of(episode, rows))
         tasks.append(episode.row)
+        errors.append(_error_fields(errors_of(rows), mistakes_of(rows)))
+    for failed in unplayed:
+        lines.append(_line_without_turns(failed))
+        tasks.append({})
+        errors.append(_error_fields([failed.error], []))
     columns, of_tasks = _columns_of(lines), _columns_of(tasks)
     for name, values in of_tasks.items():
         free = name
         while free in columns or (free != name and free in of_tasks):
             free = f"row/{free}"
         columns[free] = values
+    for name, values in _columns_of(errors).items():
+        # These columns are younger than users' programs, so a task's column keeps its name.
+        free = name
+        while free in columns:
+            free = f"rollout/{free}"
+        columns[free] = values
     return pandas.DataFrame({name: _series(pandas, values) for name, values in columns.items()})
+
+
+def _error_fields(errors: list[Error], mistakes: list[str]) -> Json:
+    return {
+        "error": " ".join(error.cause for error in errors) or None,
+        "error_detail": "\n\n".join(error.detail for error in errors if error.detail) or None,
+        "mistakes": " ".join(mistakes) or None,
+    }
+
+
+def _line_without_turns(failed: Unplayed) -> Json:
+    return {
+        **dict.fromkeys(("rollout_id", "group_id")),
+        "task_id": failed.task_id,
+        "prompt": "",
+        "answer": "",
+        **dict.fromkeys(("truth", "reward")),
+        "stop_reason": "failed",
+        **dict.fromkeys(("truncated", "hinted"), False),
+        **dict.fromkeys(("turns", "calls", "tokens", "folds"), 0),
+    }
 
 
 def _columns_of(lines: list[Json]) -> dict[str, list[Any]]:

@@ -18,7 +18,7 @@ from typing import Any, Literal, cast, get_args
 
 import pyarrow as pa
 
-from . import _commands, _large, _seconds, _summary
+from . import _commands, _errors, _large, _seconds, _summary
 from ._pictures import File, has_hash, is_hash, with_files
 from ._rollout_frame import frame_of
 from ._stored import episodes_of, episodes_with_rows
@@ -119,7 +119,7 @@ class Run:
 
         table: `samples` or `nodes`.
         columns: The columns to read. None reads all.
-        by: With `rollout`, the frame has one row for each rollout instead, with `prompt`, `answer`, `reward`, `reward/NAME`, `stop_reason`, `folds` and the task's columns. A task's column whose name is taken begins with `row/`. `tokens` counts as the metric `length/mean` does. Unlike `Episode.tokens`, it leaves out untrained replies to a context manager, and counts the replies that an agent program did not use.
+        by: With `rollout`, the frame has one row for each rollout instead, with `prompt`, `answer`, `reward`, `reward/NAME`, `stop_reason`, `folds`, `error`, `error_detail`, `mistakes` and the task's columns. Rollouts that failed before their first turn come last. A task's column whose name is taken begins with `row/`. `tokens` counts as the metric `length/mean` does. Unlike `Episode.tokens`, it leaves out untrained replies to a context manager, and counts the replies that an agent program did not use.
         """
         pandas = _imported("pandas")
         if by == "row":
@@ -127,7 +127,7 @@ class Run:
         if by != "rollout" or table != "samples":
             raise ValueError(f"by: {by!r} does not fit the table {table!r}: write by='row', or by='rollout' without a table")
         rollouts = (one for shard in self._shards("samples") for one in episodes_with_rows(self._read(shard), self._resolve))
-        frame = frame_of(pandas, rollouts)
+        frame = frame_of(pandas, rollouts, self._unplayed())
         for name in columns or ():
             if name not in frame.columns:
                 raise ValueError(f"columns: a rollout has no column {name!r}, but {', '.join(frame.columns)}")
@@ -142,7 +142,7 @@ class Run:
         return _imported("datasets").Dataset(self._table(table, columns), fingerprint=uuid.uuid4().hex)  # without one, it hashes all rows
 
     def summary(self) -> dict[str, Any]:
-        """Returns the figures of `focus inspect --json`, such as `mean_reward`, `successes`, `tasks_solved` and `left_out`."""
+        """Returns the figures of `focus inspect --json`, such as `mean_reward`, `successes`, `tasks_solved`, `left_out` and `failures`."""
         found = json.loads(self._command("inspect", {"json": True, "limit": 1}).stdout)
         del found["first"], found["matching"]
         if not found["scored"]:
@@ -229,6 +229,15 @@ class Run:
                     raise ValueError(f"columns: {table} has no column {name!r}, but {', '.join(part.column_names)}")
             parts.append(part.select(columns) if columns else part)
         return pa.concat_tables(parts, promote_options="default")
+
+    def _unplayed(self) -> Iterator[_errors.Unplayed]:
+        """Yields the rollouts that failed before their first turn."""
+        for shard in self.manifest()["shards"]:
+            if not shard["name"].startswith("shards/nodes-"):
+                continue
+            batches = self._read(shard, ["tree", "node", "parent", "turns", "status"])
+            nodes = [node for batch in batches for node in batch.to_pylist()]
+            yield from _errors.unplayed_of(self.path, shard["name"], nodes)
 
     def _picture(self, sha256: str) -> File:
         return File(functools.partial(_read_picture, self.path.absolute(), sha256))

@@ -239,6 +239,35 @@ assert Same is Episode"""
         self.assertEqual(frame["n"].to_dict(), {"2": 2**53 + 1, "3": None})
         self.assertEqual(list(frame.loc["2", ["row/answer", "odd", "map"]]), ["own", "\ud800", {"1": 1}])
 
+    def test_a_frame_shows_the_errors_of_users_code(self):
+        class Desk:
+            def reset(self, bug):
+                self.bug = bug
+                assert bug != "reset", "no desk"
+
+            def step(self, reply: str) -> tuple[str, float, bool]:
+                assert self.bug != "step", "no price"
+                return "Next.", 0.0, self.bug != "get_reward"
+
+            def get_reward(self):
+                assert self.bug != "get_reward", "no total"
+                return 1.0
+
+        def score(response, bug):
+            assert bug != "reward", "no score"
+            return 1.0
+
+        tasks = [ROW | {"id": bug, "bug": bug, "mistakes": 7} for bug in ("none", "reset", "step", "get_reward", "reward")]
+        keys = {"search": {"size": 1}, "agent": {"max_steps": 1, "max_tokens": 8, "final_answer": False}}
+        run = play(JOB, tasks=tasks, run={"concurrency": 1, "give_up_after": -1}, env=Desk, reward=score, **keys)
+        frame = run.to_pandas(by="rollout").fillna({"error": "", "error_detail": ""}).set_index("task_id")
+        self.assertEqual(frame.index[-1], "reset")
+        self.assertEqual(list(frame.loc["none", ["error", "error_detail", "mistakes"]]), ["", "", 7])
+        self.assertIn("rollout/mistakes", frame.columns)
+        for task, message in {"reset": "no desk", "step": "no price", "get_reward": "no total", "reward": "no score"}.items():
+            self.assertIn(message, frame.loc[task, "error_detail"])
+        self.assertEqual(set(frame["error"]) - {""}, set(run.manifest()["counts"]["failures"]))
+
     def test_a_prompt_that_looks_like_a_path_gets_advice(self):
         for start in (play, lambda *job, **keys: Job(*job, **keys).batch(1)):
             with self.assertRaisesRegex(JobError, re.escape('write tasks=[{"prompt": "hello"}]')):

@@ -34,6 +34,7 @@ var functions = template.FuncMap{
 	"sign":      sign,
 	"epoch":     epoch,
 	"versions":  versions,
+	"errorsOf":  func(e dataset.Entry) []dataset.RolloutError { return e.ErrorExcerpts() },
 	"treeOf":    treeOf,
 	"dropped":   whyDropped,
 	"curves":    func(p *runPage, list []curve) charts { return charts{P: p, List: list} },

@@ -60,6 +60,8 @@ type column struct {
 	Changes []changedFile
 	// Crash says how an agent program has failed, and Output is what it has printed or returned.
 	Crash, Output string
+	// WholeErrors has the errors with their whole messages, of which the entry has excerpts.
+	WholeErrors []dataset.RolloutError
 	// Metrics has the last value of each metric of the environment.
 	Metrics rollout.Metrics
 }
@@ -200,6 +202,7 @@ func (s *Server) headOf(a *asked, at place, mine []*dataset.Sample) rolloutPage 
 		Label: a.Label(at.tree()), Truth: beginningOf(plainJSON(mine[0].Info.Task.Truth)),
 	}
 	p.This = column{Entry: *at.entry(), Row: mine[0], Name: "this rollout", Changes: changesOfProgram(mine[len(mine)-1])}
+	p.This.WholeErrors = dataset.ErrorsOf(mine)
 	if v := mine[len(mine)-1].Info.Volatile; v != nil {
 		p.This.Report = v.Report
 		p.This.Output = v.Output

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,7 @@ import (
 	"focus/dataset"
 	"focus/internal/notice"
 	"focus/internal/secret"
+	"focus/rollout"
 )
 
 // lookEvery is the shortest time between two looks at the files of a run. Two of them and the index of a new shard
@@ -84,6 +86,9 @@ type facts struct {
 	turns int
 	// hacks counts the rollouts with a caught reward hack.
 	hacks int
+	// broken counts the rollouts with an error of the environment or a reward, and firstError describes the first.
+	broken     int
+	firstError string
 	// preambles has the beginning that the prompts of a source share.
 	preambles map[string]string
 }
@@ -102,6 +107,10 @@ func factsOf(parts []*dataset.Part) facts {
 			f.turns += int(e.Turns)
 			if e.Hacked {
 				f.hacks++
+			}
+			if e.Errors != "" && e.Stop != rollout.StopFailed {
+				f.broken++
+				f.firstError = cmp.Or(f.firstError, e.ErrorExcerpts()[0].Headline())
 			}
 		}
 	}
