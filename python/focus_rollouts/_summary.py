@@ -65,9 +65,13 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
         yield "groups", f"{counts['groups_without_signal']} of {counts['groups']} with zero variance"
     yield "turns", str(counts["turns"])
     yield "tokens", f"{counts['generated_tokens']} generated"
+    if unused := counts.get("unused_summaries"):
+        yield "unused", f"background summaries: {unused['generated_tokens']} more generated tokens"
     yield "trainable", f"{counts['trainable_tokens']} tokens"
     if counts.get("folds"):
         yield "folds", _folds(counts["folds"])
+    if shortened := counts.get("folds", {}).get("shortened_requests"):
+        yield "shortened", f"{counted(shortened, 'request')} for notes lacked a part of the conversation"
     if bad := counts.get("notes", {}).get("bad"):
         faults = ", ".join(f"{fault} {n}" for fault, n in sorted(bad.items()))
         yield "notes", f"{sum(bad.values())} of {counts['notes']['count']} folds have bad notes ({faults})"

@@ -128,6 +128,10 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		e.warnOfModel(notice.ErrorScoredZero, "a reward broke %d times, which `on_error: zero` counts as 0%s", zeroed, firstError(sum.First.Zeroed))
 	}
 	if r.Cut > 0 {
-		e.warnOfModel(notice.ReplyCut, "%d of %d rollouts have a truncated reply: it reached agent.max_tokens, agent.max_repeated_tokens, the last segment or the end of the window. They are scored as they are", r.Cut, sum.Finished)
+		why := ": it reached agent.max_tokens, agent.max_repeated_tokens, the last segment or the end of the window"
+		if invalid := sum.Limits.InvalidBeforeCut.Advice(r.Cut); invalid != "" {
+			why = ". " + invalid
+		}
+		e.warnOfModel(notice.ReplyCut, "%d of %d rollouts have a truncated reply%s. They are scored as they are", r.Cut, sum.Finished, why)
 	}
 }

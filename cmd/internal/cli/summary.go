@@ -176,8 +176,11 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	if n := s.WithoutScore(); n > 0 && (!s.Distills || s.Scored+s.RewardBroke > 0) {
 		why := ""
-		if s.RewardBroke > 0 {
-			why = fmt.Sprintf("; for %d of them the reward broke", s.RewardBroke)
+		if s.EnvBroke > 0 {
+			why = fmt.Sprintf("; for %d of them the environment broke", s.EnvBroke)
+		}
+		if n := s.RewardBroke - s.EnvBroke; n > 0 {
+			why += fmt.Sprintf("; for %d of them the reward broke", n)
 		}
 		line("unscored", "%d of %d rollouts ended without a reward: %s%s", n, s.WithScore()+n, causes(s.Unscored), why)
 	}
@@ -223,6 +226,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	line("turns", "%s; %.0f turns/s", turnsText(s.Tally), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)
+	if u := s.UnusedSummaries; u != (tally.UnusedSummaries{}) {
+		line("unused", "%s", u.Describe())
+	}
 	if s.ScoredTokens > 0 {
 		line("scores", "%d of the prompt tokens", s.ScoredTokens)
 	}
@@ -231,6 +237,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	if s.Folds.Count > 0 {
 		line("folds", "%s", foldsText(s.Folds))
+	}
+	if n := s.Folds.Shortened; n > 0 {
+		line("shortened", "%s for notes lacked a part of the conversation; see `focus help reference/folds`", counted(n, "request"))
 	}
 	if s.Notes.Bad() > 0 {
 		line("notes", "%s", s.Notes.BadText())

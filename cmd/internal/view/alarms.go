@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -61,6 +62,9 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	if n := sum.Stops[rollout.StopFailed]; n > 0 {
 		say(alarm{Query: "is:failed"}, "%s failed because of the infrastructure (%s)", plural(n, "rollout"), percent(n, sum.Rollouts))
 	}
+	if f.broken > 0 {
+		say(alarm{Query: "is:error"}, "The environment or a reward broke in %s (%s). The first error is %s", plural(f.broken, "rollout"), percent(f.broken, sum.Rollouts), f.firstError)
+	}
 	if n := sum.Stops[rollout.StopProgramFailed]; n > 0 {
 		say(alarm{Query: "stop:program_failed"}, "The program crashed in %s (%s), which counts as a mistake of the model", plural(n, "rollout"), percent(n, sum.Rollouts))
 	}
@@ -86,7 +90,9 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		if 2*ended < sum.Truncated {
 			limit = rollout.StopMaxTokens // most of them went on after a cut reply
 		}
-		say(alarm{Query: "is:truncated"}, "A limit truncated %s (%s), most often %s. %s", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts), limit, s.Last.Limits.Cure(limit))
+		l := s.Last.Limits
+		cure := cmp.Or(l.InvalidCallAdvice(limit), l.InvalidBeforeCut.Advice(sum.Truncated), l.Cure(limit))
+		say(alarm{Query: "is:truncated"}, "A limit truncated %s (%s), most often %s. %s", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts), limit, cure)
 	}
 	if float64(mistakes) > badShare*float64(f.turns) {
 		say(alarm{Show: "mistakes"}, "In %s the model made a mistake and was told so (%s)", plural(mistakes, "turn"), percent(mistakes, f.turns))

@@ -1,13 +1,16 @@
 package jobs
 
 import (
+	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
 	"focus/internal/notice"
 	"focus/internal/slowtest"
+	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -75,4 +78,44 @@ func TestTheStopsOfSubAgentsAreCountedAndKept(t *testing.T) {
 	assert.Equal(t, map[rollout.StopReason]int{rollout.StopMaxSteps: 2}, sum.SubAgents)
 	assert.Regexp(t, "^2 of 2 sub-agents.* max_steps.*`steps` of `ask`", warningOf(sum.Notices, notice.LimitReached))
 	assert.Equal(t, sum.SubAgents, ran(t, file, "--out", out, "--resume").SubAgents)
+}
+
+func TestInvalidCallsThatUseUpALimitAreNamed(t *testing.T) {
+	unknown := strings.Replace(orderCall, "get_order", "find_order", 1)
+	wrong := strings.Replace(orderCall, "order_id", "number", 1)
+	broken := strings.Replace(orderCall, "}}", "}", 1)
+	const steps, named = "agent={max_steps: 4, max_parse_failures: -1}", "In 2 of them, invalid calls used up the limit "
+	for name, c := range map[string]struct {
+		replies []string
+		set     string
+		code    notice.Code
+		want    string
+	}{
+		"an unknown tool":  {[]string{unknown}, steps, notice.LimitReached, named + `\(unknown_tool \d+\).*find_order`},
+		"bad arguments":    {[]string{wrong}, steps, notice.LimitReached, named + `\(bad_arguments \d+\).*order_id`},
+		"unreadable calls": {[]string{broken}, steps, notice.LimitReached, named + `\(unreadable \d+\).*parser`},
+		"a good call too":  {[]string{unknown + orderCall}, steps, notice.LimitReached, "Raise agent.max_steps$"},
+		"only the first":   {[]string{unknown, orderCall}, steps, notice.LimitReached, "Raise agent.max_steps$"},
+		"all tokens":       {[]string{unknown}, fmt.Sprintf("agent={max_rollout_tokens: %d}", 3*(len(scripted.Encode(unknown))+1)), notice.LimitReached, "max_tokens. " + named},
+		"the last is cut":  {[]string{unknown}, "agent={max_rollout_tokens: 300}", notice.ReplyCut, named},
+		"a long reply":     {[]string{unknown, unknown, unknown, "The buyer may live in any town of the north, but the order does not say which one it is, so I will have to guess at it."}, "agent={max_tokens: 100}", notice.ReplyCut, "Raise agent.max_tokens"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var turns [][]string
+			for i := range 8 {
+				turns = append(turns, []string{c.replies[min(i, len(c.replies)-1)]})
+			}
+			file := withReplies(t, buyerJob(t, "append_only", ""), turns...)
+			warning := warningOf(ran(t, file, "--out", newDir(t), "--set", c.set).Notices, c.code)
+			assert.Regexp(t, c.want, warning)
+			assert.NotEqual(t, strings.Contains(warning, "Raise"), strings.Contains(warning, "invalid"), warning)
+		})
+	}
+}
+
+func TestInvalidCallsOfSubAgentsAreNamed(t *testing.T) {
+	file := buyerJob(t, "{path: notes.py, trigger: turns}", strings.Replace(orderCall, "get_order", "find_order", 1))
+	writeManager(t, file, "notes = await c.ask(request, tools=True, steps=1)")
+	warning := warningOf(ran(t, file, "--out", newDir(t)).Notices, notice.LimitReached)
+	assert.Regexp(t, `^2 of 2 sub-agents.* Invalid calls used up the limit \(unknown_tool`, warning)
 }

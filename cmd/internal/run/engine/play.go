@@ -67,6 +67,9 @@ type expansionRun struct {
 	// scoredTokens is the number of tokens that the expansion has scored and added to the counts of the
 	// run, over all attempts.
 	scoredTokens int
+	// unused has the background summaries that the current try has not used. Only the last try counts, because it
+	// gets the summaries of earlier ones from the log, and can still use them.
+	unused tally.UnusedSummaries
 	// lost says why the session that the expansion took over was given up, or is nil.
 	lost error
 }
@@ -116,6 +119,7 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 	if at.hasRoom {
 		e.crowding.needRoom.Add(-1)
 	}
+	at.count.UnusedSummaries(at.unused)
 	out.Failure = at.settle(ctx, err)
 	out.Path = at.estimated()
 	out.Cost.WallTime += time.Since(began)
@@ -302,6 +306,8 @@ func (e *engine) expansion(ctx context.Context, at *expansionRun) *agent.Expansi
 			at.count.Read(ctx, added, e.decode, tools)
 		},
 	}
+	at.unused = tally.UnusedSummaries{}
+	x.Unused = at.unused.Count
 	x.Handover = &at.handover
 	x.Hint = at.x.Hint
 	if at.x.From != search.Root {

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"strings"
@@ -68,6 +69,9 @@ func (s *Source) cutWarning(t *tally.Tally, ofSource string) string {
 	if 2*t.Stops[rollout.StopContextFull] > t.Cut {
 		advice = t.Limits.Cure(rollout.StopContextFull)
 	}
+	if invalid := t.Limits.InvalidBeforeCut.Advice(t.Cut); invalid != "" {
+		advice = invalid + invalidCallExample(t)
+	}
 	if 2*t.Loops.Replies > t.Cut {
 		advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help jobs`", t.Loops.Replies)
 	}
@@ -96,7 +100,19 @@ func (s *Source) limitWarning(t *tally.Tally, ofSource string) string {
 	case limit == rollout.StopContextFull && s.Plan.hasProgram():
 		cure = "Let the program compact its conversation earlier, or give the model a larger window"
 	}
+	if invalid := t.Limits.InvalidCallAdvice(limit); invalid != "" {
+		cure = invalid + invalidCallExample(t)
+	}
 	return fmt.Sprintf("%d of %d rollouts%s ended at the limit %s. %s", ended[limit], all, ofSource, name, cure)
+}
+
+// invalidCallExample returns a sentence with the error of one invalid call, or "". The error can quote the model, so
+// it stands in quotes.
+func invalidCallExample(t *tally.Tally) string {
+	if t.First.InvalidCall == "" {
+		return ""
+	}
+	return fmt.Sprintf(". One error was %.240q", t.First.InvalidCall)
 }
 
 // hasFixedHorizon reports whether rollouts are meant to use all turns of agent.max_steps. That holds if the limit is 1.
@@ -123,6 +139,7 @@ func (s *Source) subAgentWarning(t *tally.Tally, ofSource string) string {
 	default:
 		cure = strings.Join(append([]string{"Raise `max_tokens` of `ask`"}, tokenBudgets(s.Plan.Config.Agent)...), " or ")
 	}
+	cure = cmp.Or(t.Limits.SubAgentCalls.Advice(), cure)
 	return fmt.Sprintf("%d of %d sub-agents%s ended at the limit %s, without a whole answer. %s", t.SubAgents[limit], t.SubAgentCount(), ofSource, limit, cure)
 }
 

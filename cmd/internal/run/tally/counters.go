@@ -51,6 +51,10 @@ func (c *Counters) Step(added []*rollout.Turn) {
 			}
 		}
 		c.t.countSubAgents(t.SubAgents)
+		c.t.Limits.SubAgentCalls.count(t)
+		if t.Fold != nil && t.Fold.Shortened {
+			c.t.Folds.Shortened++
+		}
 		if isEmptyReply(t) {
 			c.t.EmptyReplies++
 		}

@@ -18,6 +18,8 @@ type Folds struct {
 	// Cut counts those whose notes a limit has ended, and FreedNothing those with [rollout.Rewrite.FreedNothing].
 	Cut          int `json:"cut"`
 	FreedNothing int `json:"freed_nothing"`
+	// Shortened counts the requests for notes that lacked a part of the conversation, also if their fold then failed.
+	Shortened int `json:"shortened_requests,omitempty"`
 }
 
 func (f *Folds) add(o Folds) {
@@ -26,6 +28,7 @@ func (f *Folds) add(o Folds) {
 	f.Before += o.Before
 	f.After += o.After
 	f.Cut += o.Cut
+	f.Shortened += o.Shortened
 	f.FreedNothing += o.FreedNothing
 }
 

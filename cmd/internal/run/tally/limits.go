@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -16,23 +17,55 @@ type Limits struct {
 	// with a reward above 0.
 	FoldSteps int `json:"steps_of_folds,omitempty"`
 	Rewarded  int `json:"rewarded_at_max_steps,omitempty"`
+	// Invalid has those of Ended whose limit was used up by invalid calls. InvalidBeforeCut has the rollouts in which
+	// such calls have left too few tokens for the last reply.
+	Invalid          map[rollout.StopReason]InvalidCalls `json:"invalid_calls,omitempty"`
+	InvalidBeforeCut InvalidCalls                        `json:"invalid_calls_before_cut,omitzero"`
+	// SubAgentCalls tells whether invalid calls have used up the limits of sub-agents.
+	SubAgentCalls SubAgentCalls `json:"sub_agent_calls,omitzero"`
 }
 
 func (l *Limits) add(o Limits) {
 	sum(&l.Ended, o.Ended)
 	l.FoldSteps += o.FoldSteps
 	l.Rewarded += o.Rewarded
+	for limit, calls := range o.Invalid {
+		l.addInvalid(limit, calls)
+	}
+	l.InvalidBeforeCut.add(o.InvalidBeforeCut)
+	l.SubAgentCalls.add(o.SubAgentCalls)
+}
+
+func (l *Limits) addInvalid(limit rollout.StopReason, calls InvalidCalls) {
+	if calls.Rollouts == 0 {
+		return
+	}
+	if l.Invalid == nil {
+		l.Invalid = map[rollout.StopReason]InvalidCalls{}
+	}
+	all := l.Invalid[limit]
+	all.add(calls)
+	l.Invalid[limit] = all
 }
 
 // Limit counts the limit of a rollout that [Counters.Reward] gets. maxSteps is 0 unless the agent's loop has played it.
 func (c *Counters) Limit(s rollout.State, maxSteps int) {
 	limit := limitOf(&s, maxSteps)
-	if limit == "" || cutInFold(s) || s.CutReplies() > 0 && s.Last().Finish == rollout.FinishLength {
+	if limit == "" || cutInFold(s) {
 		return
 	}
+	invalid, firstInvalid := invalidCallsOf(&s, limit)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.t.First.InvalidCall = cmp.Or(c.t.First.InvalidCall, firstInvalid)
+	if s.CutReplies() > 0 && s.Last().Finish == rollout.FinishLength {
+		if lacksTokensAtEnd(&s) {
+			c.t.Limits.InvalidBeforeCut.add(invalid)
+		}
+		return
+	}
 	count(&c.t.Limits.Ended, limit, 1)
+	c.t.Limits.addInvalid(limit, invalid)
 	if limit != rollout.StopMaxSteps {
 		return
 	}
@@ -77,6 +110,12 @@ func MainLimit(stops map[rollout.StopReason]int) (limit rollout.StopReason, all 
 		}
 	}
 	return limit, all
+}
+
+// InvalidCallAdvice names the invalid calls if they have used up a limit in most rollouts that it has ended. Otherwise it
+// is empty. It takes the place of any other advice.
+func (l Limits) InvalidCallAdvice(limit rollout.StopReason) string {
+	return l.Invalid[limit].Advice(l.Ended[limit])
 }
 
 // Cure says in one sentence what lets rollouts get past a limit. Warnings and the viewer share it.

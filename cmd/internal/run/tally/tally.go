@@ -55,6 +55,8 @@ type Tally struct {
 	Folds Folds `json:"folds,omitzero"`
 	// Notes has the result of the check of their notes.
 	Notes Notes `json:"notes,omitzero"`
+	// UnusedSummaries has what the model has written in the background in vain.
+	UnusedSummaries UnusedSummaries `json:"unused_summaries,omitzero"`
 	// EmptyReplies counts the replies to the task that have neither a text nor a call.
 	EmptyReplies int `json:"empty_replies,omitempty"`
 	// RowTokens has the size of the rows.
@@ -132,7 +134,8 @@ type Tally struct {
 // NoBranch and NoMistake say why a rewind and the credit could not use the turn of a mistake.
 // Refusal describes a refused request of a program, and EnvBroken an environment that broke.
 // Malformed is a reply with a call that no parser reads, and Notes are bad notes. Uncounted describes a reward of weight 0 that broke.
-type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken, Malformed, Notes, Uncounted string }
+// InvalidCall is what the model was told about a call that has helped to use up a limit.
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken, Malformed, Notes, Uncounted, InvalidCall string }
 
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
@@ -181,8 +184,10 @@ func (t *Tally) Add(o *Tally) {
 	t.addMetrics(o)
 	t.Folds.add(o.Folds)
 	t.Notes.add(o.Notes)
+	t.UnusedSummaries.add(o.UnusedSummaries)
 	t.EmptyReplies += o.EmptyReplies
 	t.Malformed += o.Malformed
+	t.First.InvalidCall = cmp.Or(t.First.InvalidCall, o.First.InvalidCall)
 	t.First.Notes = cmp.Or(t.First.Notes, o.First.Notes)
 	t.First.Malformed = cmp.Or(t.First.Malformed, o.First.Malformed)
 	t.RowTokens.add(o.RowTokens)

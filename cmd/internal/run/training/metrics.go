@@ -69,6 +69,7 @@ func metricsWith(all *tally.Tally, groups []*group, updates int, d dropCounts) m
 	m.meanAndMax("staleness", staleness)
 	m.meanAndMax("dropped/stale_length", d.lengths)
 	m.folds(all.Folds)
+	m.unusedSummaries(all.UnusedSummaries, d.count.UnusedSummaries)
 	m.mean("tree/effective_rollouts", all.Shapes.Effective, all.Shapes.Trees)
 	m.mean("tree/uncompared_tokens", float64(all.Shapes.Uncompared), int(all.Shapes.Tokens))
 	if scored := all.ScoredTokens + d.count.ScoredTokens; scored > 0 {
@@ -214,14 +215,28 @@ func (m metrics) subAgents(counts ...map[rollout.StopReason]int) {
 
 // folds adds the effect of the folds of a batch, if it has any.
 func (m metrics) folds(f tally.Folds) {
-	if f.Count == 0 {
+	if f.Count == 0 && f.Shortened == 0 {
 		return
 	}
 	m["folds/count"] = float64(f.Count)
 	m["folds/cut"] = float64(f.Cut)
+	m["folds/shortened_requests"] = float64(f.Shortened)
 	m["folds/freed_nothing"] = float64(f.FreedNothing)
 	m.mean("folds/tokens_before", float64(f.Before), f.Measured)
 	m.mean("folds/tokens_after", float64(f.After), f.Measured)
+}
+
+// unusedSummaries adds the background summaries that no rollout has used, if there are any.
+func (m metrics) unusedSummaries(counts ...tally.UnusedSummaries) {
+	for _, u := range counts {
+		if u == (tally.UnusedSummaries{}) {
+			continue
+		}
+		m["unused_summaries/finished"] += float64(u.Finished)
+		m["unused_summaries/cancelled"] += float64(u.Cancelled)
+		m["unused_summaries/generated_tokens"] += float64(u.Tokens)
+		m["unused_summaries/prompt_tokens"] += float64(u.PromptTokens)
+	}
 }
 
 // mistakes adds the numbers of `credit: mistake`, if the batch has any.
