@@ -257,14 +257,21 @@ assert Same is Episode"""
             assert bug != "reward", "no score"
             return 1.0
 
-        tasks = [ROW | {"id": bug, "bug": bug, "mistakes": 7} for bug in ("none", "reset", "step", "get_reward", "reward")]
+        tasks = [
+            ROW | {"id": bug, "bug": bug, "mistakes": 7} for bug in ("none", "reset", "step", "get_reward", "reward")
+        ]
         keys = {"search": {"size": 1}, "agent": {"max_steps": 1, "max_tokens": 8, "final_answer": False}}
         run = play(JOB, tasks=tasks, run={"concurrency": 1, "give_up_after": -1}, env=Desk, reward=score, **keys)
         frame = run.to_pandas(by="rollout").fillna({"error": "", "error_detail": ""}).set_index("task_id")
         self.assertEqual(frame.index[-1], "reset")
         self.assertEqual(list(frame.loc["none", ["error", "error_detail", "mistakes"]]), ["", "", 7])
         self.assertIn("rollout/mistakes", frame.columns)
-        for task, message in {"reset": "no desk", "step": "no price", "get_reward": "no total", "reward": "no score"}.items():
+        for task, message in {
+            "reset": "no desk",
+            "step": "no price",
+            "get_reward": "no total",
+            "reward": "no score",
+        }.items():
             self.assertIn(message, frame.loc[task, "error_detail"])
         self.assertEqual(set(frame["error"]) - {""}, set(run.manifest()["counts"]["failures"]))
 
