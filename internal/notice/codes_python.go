@@ -20,6 +20,9 @@ var (
 	_ = define("logprobs-raw",
 		"The temperature is not 1, and the servers return the logprobs of temperature 1.",
 		"Ask the servers for processed logprobs, or sample at temperature 1.")
+	_ = define("staleness-uncorrected",
+		"An asynchronous trainer trains tokens of older weights, and its loss does not correct each of them for that.",
+		"Switch on the importance weights for single tokens that the warning names.")
 	_ = define("logprobs-differ",
 		"The trainer's logprobs differ grossly from the sampler's. The training goes on because of `check_logprobs=False`.",
 		"Check that the trainer has the same weights, images and temperature as the sampler.")

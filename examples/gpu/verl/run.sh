@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes and checks the tasks, and starts verl 0.9.1. Arguments are more overrides for verl; README.md lists the variables.
+# Writes and checks the tasks, and starts verl. Arguments are more overrides for verl; README.md lists the variables.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 DEVICE=${DEVICE:-cuda}
@@ -104,6 +104,13 @@ overrides=(
 	"trainer.logger=[console]"
 	"trainer.default_local_dir='$OUT'"
 	"hydra.run.dir='$OUT/hydra'"
+)
+
+# Slow rollouts go on across up to two updates. With `wait`, verl drops none, so it does not favour the short ones.
+[ "${ASYNC:-0}" = 0 ] || overrides+=(
+	trainer.v1.trainer_mode=colocate_async
+	trainer.v1.sampler.max_off_policy_strategy=wait
+	trainer.v1.sampler.max_off_policy_threshold=3
 )
 
 # Only verl knows its servers, so the plug-in runs the rehearsal.

@@ -195,12 +195,17 @@ class Player:
         if not self._set_name:
             self.evaluations.append(self._evaluated)
 
-    def _play(self, job: Job, tasks: Sequence[Mapping[str, object]]) -> tuple[list[list[Row]], dict[str, float]]:
+    def sources_of(self, tasks: Sequence[Mapping[str, object]]) -> list[str]:
+        """Returns the source of each task, which is "" unless the job has a mixture."""
         sources = [str(task.get("data_source") or "") if self.file.mixed else "" for task in tasks]
         if self.file.mixed and not all(sources):
             raise ValueError(
                 "the job has a mixture, so each row of the trainer needs the column data_source with the name of a source"
             )
+        return sources
+
+    def _play(self, job: Job, tasks: Sequence[Mapping[str, object]]) -> tuple[list[list[Row]], dict[str, float]]:
+        sources = self.sources_of(tasks)
         if not self.file.mixed:
             batch = job.play(tasks)
             self._played(job)
@@ -270,15 +275,15 @@ class Player:
             self._starts.restore(job, version)
         return job
 
-    def _warn_at_start(self, name: str) -> None:
+    def has_raw_logprobs(self, name: str) -> bool:
+        """Says whether a running job stores the logprobs of temperature 1, although it samples at another one."""
         job, keys = self._running[name].job, self._running[name].keys
+        return bool(keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw")
+
+    def _warn_at_start(self, name: str) -> None:
         for code, text in self._warned:
-            _warnings.record(job, code, text)
-        if (
-            name == "train"
-            and keys["sampling"]["temperature"] != 1
-            and job.describe()["policy"]["logprob_mode"] == "raw"
-        ):
+            _warnings.record(self._running[name].job, code, text)
+        if name == "train" and self.has_raw_logprobs(name):
             self.warn(
                 "logprobs-raw",
                 "the temperature is not 1 and the servers return raw logprobs, so importance ratios to them are wrong: ask the servers for processed ones",

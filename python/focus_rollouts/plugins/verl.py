@@ -1,4 +1,4 @@
-"""The plug-in for verl's synchronous trainer:
+"""The plug-in for verl's synchronous and asynchronous trainers:
 
 +actor_rollout_ref.rollout.agent.agent_loop_manager_class=focus_rollouts.plugins.verl.FocusManager
 algorithm.adv_estimator=focus
@@ -7,11 +7,12 @@ algorithm.adv_estimator=focus
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import itertools
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from . import _releases
@@ -37,11 +38,14 @@ from ._prompts import task_prompt
 from ._replaced import warn_of_replaced
 from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat, warn_of_unknown
+from ._stream import Group, Stream
 from ._verl import hooks as _hooks
 from ._verl import updates as _updates
+from ._verl.asynchronous import FIGURES, SEQUENCE, Asynchronous
+from ._verl.carried import Carried
 from ._verl.defaults import defaults_of
 from ._verl.rehearsal import rehearse
-from ._verl.settings import SPELLING, follow, overlong_buffer, tree_warnings
+from ._verl.settings import SPELLING, follow, is_asynchronous, overlong_buffer, reads_logprobs, staleness_warnings, tree_warnings
 
 if TYPE_CHECKING:
     from omegaconf import DictConfig
@@ -110,6 +114,10 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         if file.tree:
             for text in tree_warnings(settings):
                 self._player.warn("loss-unweighted", text, CreditWarning)
+        for text in staleness_warnings(settings, file) if is_asynchronous(settings) else ():
+            self._player.warn("staleness-uncorrected", text, CreditWarning)
+        self._reads_logprobs = reads_logprobs(settings)
+        self._asynchronous: Asynchronous | None = None  # `_training` sets it for an asynchronous trainer.
         self._updates = _updates.Updates(file)
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
@@ -118,7 +126,10 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self._checked: set[tuple[int, ...]] = set()
 
     def generate_sequences(self, prompts: Any) -> None:
-        """Returns when the training sequences of all `prompts` are in the queue. verl calls it again within a step to replace groups."""
+        """Returns when the training sequences of all `prompts` are in the queue. verl calls it again within a step to replace groups.
+
+        Under an asynchronous trainer, it only begins the prompts for training. Each group enters the queue when it ends.
+        """
         columns = [{name: row[name] for name in prompts.sorted_keys} for row in prompts.unbind(0)]
         partition = "val" if {prompt.pop("validate", False) for prompt in columns} == {True} else "train"
         refuse(
@@ -128,31 +139,70 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                 for name in ("__rollout_n__", "__do_sample__")
             },
         )
+        if self._asynchronous and partition == "train":
+            for prompt in columns:
+                fail = functools.partial(_set_status, partition, {prompt["uid"]: "failure"})
+                self._asynchronous.stream.submit(_task(prompt), functools.partial(self._deliver, prompt), fail)
+            return
         step = int(columns[0]["global_steps"])
         version = step if partition == "val" else step - 1  # validation comes after the update of its step
-        if step != self._step:
-            self._step = step
-            _advantages.clear()
-            self._updates.clear()
+        self._begin_step(step)
         # Only at the first generation are the servers sure to be awake, with the trainer's weights.
         if self._must_rehearse:
             self._rehearse()
         job = self._player.job(partition, self._keys(partition), version)
-        groups, metrics = self._player.play(
-            job,
-            [
-                {k: v for k, v in c.items() if k not in _ADDED_BY_VERL}
-                | {"prompt": task_prompt("verl", c["raw_prompt"])}
-                for c in columns
-            ],
-        )
+        groups, metrics = self._player.play(job, [_task(prompt) for prompt in columns])
         with handing_over(metrics):
             played = [scored(group) for group in groups]
             if partition == "train":
                 played = [self._as_verl_scores(group) for group in played]
             played = [[completed(rows, groups) for rows in group] for group in played]
-            self._put(partition, version, list(zip(columns, played, strict=True)))
+            self._put(partition, (version, version), list(zip(columns, played, strict=True)))
         self._metrics[partition].add(metrics, len(groups))
+
+    @contextlib.contextmanager
+    def _training(self, trainer: PPOTrainer) -> Iterator[None]:
+        """Lasts as long as verl's `fit`. Under an asynchronous trainer, the job plays all that time."""
+        if trainer.trainer_mode == "sync":
+            yield
+            return
+        stream = Stream(self._player, functools.partial(self._keys, "train"), reads_logprobs=self._reads_logprobs)
+        self._asynchronous = Asynchronous(trainer, stream)
+        with contextlib.closing(stream):
+            self._asynchronous.wait_for_weights()
+            if self._must_rehearse:
+                self._rehearse()
+            stream.release(trainer.global_steps)
+            yield
+
+    def _deliver(self, prompt: dict[str, Any], group: Group) -> bool:
+        """Puts a group of an asynchronous trainer into the queue, and says whether it has a reward."""
+        rollouts = [completed(rows, [group.rows]) for rows in self._as_verl_scores(scored(group.rows))]
+        self._put("train", group.versions, [(prompt, rollouts)], group.figures)
+        return bool(rollouts)
+
+    def _begin_step(self, step: int) -> None:
+        """Forgets the sequences of earlier steps."""
+        if step != self._step:
+            self._step = step
+            _advantages.clear()
+            self._updates.clear()
+
+    def _take(self, keys: Sequence[str], step: int) -> None:
+        """Learns the sequences that verl has chosen for an update. Those of a synchronous trainer are known already."""
+        if self._asynchronous:
+            self._begin_step(step)
+            self._note(self._asynchronous.take(keys))
+
+    def _note(self, sequences: Mapping[str, Carried]) -> None:
+        for key, carried in sequences.items():
+            _advantages[key] = torch.tensor(carried.advantages)
+            self._updates.add(key, carried)
+
+    def _take_metrics(self, partition: str, prefix: str) -> dict[str, float]:
+        if self._asynchronous and partition == "train":
+            return self._asynchronous.step_metrics()
+        return self._metrics[partition].take(prefix)
 
     def _rehearse(self) -> None:
         files = self.config.data.train_files
@@ -227,7 +277,18 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                 )
                 self._checked.add(expansion)
 
-    def _put(self, partition: str, version: int, groups: list[tuple[dict[str, object], list[list[Sample]]]]) -> None:
+    def _put(
+        self,
+        partition: str,
+        versions: tuple[int, int],
+        groups: list[tuple[dict[str, Any], list[list[Sample]]]],
+        figures: str = "",
+    ) -> None:
+        """Puts the sequences of groups into the queue, and only then marks the groups as finished.
+
+        figures: those of the only group, under an asynchronous trainer. A later process may train that group, so all
+        that its update needs then travels in the queue.
+        """
         workers, calls, added = itertools.cycle(self.agent_loop_workers), [], {}
         top_k = self._player.file.teacher_top_k if partition == "train" else None
         for prompt, group in groups:
@@ -235,9 +296,13 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                 for sample in rows:
                     self._check_pictures(sample)
                 outputs = [
-                    _output(sample, version, top_k, **self._experts(sample), **_pictures.for_verl(sample.pictures))
+                    _output(sample, versions, top_k, **self._experts(sample), **_pictures.for_verl(sample.pictures))
                     for sample in rows
                 ]
+                for output, sample in zip(outputs, rows) if figures else ():
+                    output.extra_fields[SEQUENCE] = Carried.of(sample).packed()
+                if figures and session == 0:
+                    outputs[0].extra_fields[FIGURES] = figures
                 calls.append(
                     next(workers)._agent_loop_postprocess.remote(
                         outputs, partition == "val", session_id=session, **prompt
@@ -246,23 +311,30 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                 added.update({f"{prompt['uid']}_{session}_{i}": sample for i, sample in enumerate(rows)})
         ray.get(calls)
         if added and partition == "train":
-            for key, sample in added.items():
-                _advantages[key] = torch.tensor(sample.advantages)
-                self._updates.add(key, sample)
+            if not figures:
+                self._note({key: Carried.of(sample) for key, sample in added.items()})
             tq.kv_batch_put(
                 keys=list(added),
                 partition_id=partition,
                 fields=list_of_dict_to_tensordict([{"uid": key} for key in added]),
             )
-        ends = {prompt["uid"]: {"status": "finished" if group else "failure"} for prompt, group in groups}
-        tq.kv_batch_put(keys=list(ends), partition_id=partition, tags=list(ends.values()))
+        _set_status(partition, {prompt["uid"]: "finished" if group else "failure" for prompt, group in groups})
 
 
 _hooks.install(PPOTrainer, FocusManager)
 _updates.install(PPOTrainer, FocusManager)
 
 
-def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> AgentLoopOutput:
+def _task(prompt: Mapping[str, Any]) -> dict[str, object]:
+    own = {name: value for name, value in prompt.items() if name not in _ADDED_BY_VERL}
+    return own | {"prompt": task_prompt("verl", prompt["raw_prompt"])}
+
+
+def _set_status(partition: str, by_uid: Mapping[str, str]) -> None:
+    tq.kv_batch_put(keys=list(by_uid), partition_id=partition, tags=[{"status": one} for one in by_uid.values()])
+
+
+def _output(sample: Sample, versions: tuple[int, int], top_k: int | None, **more: Any) -> AgentLoopOutput:
     teacher = {} if top_k is None else _teacher.for_verl(sample.ids.data, sample.teacher, top_k)
     return AgentLoopOutput(
         prompt_ids=sample.prompt.tolist(),
@@ -274,8 +346,8 @@ def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Age
         metrics={},
         **more,
         extra_fields={
-            "min_global_steps": version,
-            "max_global_steps": version,
+            "min_global_steps": versions[0],
+            "max_global_steps": versions[1],
             "reward_extra_info": _extra(sample),
             "truncated": sample.truncated,
         }

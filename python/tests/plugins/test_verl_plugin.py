@@ -2,11 +2,14 @@
 
 import asyncio
 import collections
+import copy
 import dataclasses
 import importlib.util
 import os
 import pathlib
+import pickle
 import re
+import threading
 from types import SimpleNamespace
 from unittest import mock
 
@@ -57,6 +60,7 @@ with without("ray", "transfer_queue", "uvicorn", "fastapi", "torchdata", "aiohtt
     transfer_queue.KVBatchMeta = KVBatchMeta
     from focus_rollouts.plugins import verl as plugin
     from focus_rollouts.plugins._settings import flat
+    from focus_rollouts.plugins._verl.carried import Carried  # noqa: F401 (for other tests)
     from focus_rollouts.plugins._verl.settings import KNOWN
     from omegaconf import OmegaConf
     from verl.single_controller.base import worker as verl_worker
@@ -83,11 +87,13 @@ class Queue:
 
     def __init__(self):
         self.fields, self.tags = collections.defaultdict(dict), collections.defaultdict(dict)
+        self.lock = threading.Lock()
 
     def kv_batch_put(self, keys, partition_id, fields=None, tags=None):
-        for i, key in enumerate(keys):
-            self.tags[partition_id].setdefault(key, {}).update(tags[i] if tags else {})
-            self.fields[key].update({} if fields is None else {name: fields[name][i] for name in fields.sorted_keys})
+        with self.lock:
+            for i, key in enumerate(keys):
+                self.tags[partition_id].setdefault(key, {}).update(tags[i] if tags else {})
+                self.fields[key].update({} if fields is None else {name: fields[name][i] for name in fields.sorted_keys})
         counts = collections.Counter(name for key in keys for name in self.fields[key])
         of_all = [name for name, count in counts.items() if count == len(keys)]
         return KVBatchMeta(partition_id, keys, [self.tags[partition_id][key] for key in keys], of_all)
@@ -104,12 +110,21 @@ class Queue:
                 out[name] = torch.nested.as_nested_tensor(list(out[name].unbind()), layout=torch.jagged)
         return out
 
-    def kv_list(self):
-        return self.tags
+    def kv_list(self, partition_id=None):
+        with self.lock:
+            return copy.deepcopy(self.tags)
 
     def kv_clear(self, keys, partition_id):
-        for key in keys:
-            del self.tags[partition_id][key]
+        with self.lock:
+            for key in keys:
+                del self.tags[partition_id][key]
+
+    def save_checkpoint(self, path, metadata):
+        with self.lock:
+            pathlib.Path(path).write_bytes(pickle.dumps((self.fields, self.tags)))
+
+    def load_checkpoint(self, path):
+        self.fields, self.tags = pickle.loads(pathlib.Path(path).read_bytes())
 
 
 def dispatch_infos(ranks):
@@ -153,7 +168,7 @@ class VerlTrainerTest(PluginTest):
     def trainer(self, *overrides, set=(), server=None):
         """Returns verl's trainer at step 3, with its default settings and the lines of the docs."""
         self.queue = Queue()
-        transfer_queue.configure_mock(**{name: getattr(self.queue, name) for name in vars(Queue) if "kv_" in name})
+        transfer_queue.configure_mock(**{name: getattr(self.queue, name) for name in vars(Queue) if name[0] != "_"})
         documented = (
             re.search(
                 r"## verl\n.*?main_ppo(.*?)```", (runs.REPOSITORY / "docs/guides/training.md").read_text(), re.DOTALL
@@ -180,7 +195,7 @@ class VerlTrainerTest(PluginTest):
         # From 0.10 on, the task runner gives its process a thread for each core.
         self.enterContext(mock.patch.dict(os.environ))
         with mock.patch("torch.set_num_threads"):
-            trainer, runner = get_trainer_cls("sync")(config), main_ppo.TaskRunnerV1()
+            trainer, runner = get_trainer_cls(config.trainer.v1.trainer_mode)(config), main_ppo.TaskRunnerV1()
         runner.config, runner.trainer = config, mock.Mock()
         with mock.patch.object(plugin.FocusManager, "_init_agent_loop_workers", local_worker):
             runner.init_agent_loop_manager()

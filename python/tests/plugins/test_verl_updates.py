@@ -9,7 +9,7 @@ from unittest import mock
 import numpy
 from focus_rollouts.plugins._samples import Sample, blank
 from plugged import TREE
-from test_verl_plugin import KVBatchMeta, VerlTrainerTest, dispatch_infos
+from test_verl_plugin import Carried, KVBatchMeta, VerlTrainerTest, dispatch_infos
 
 TRAINED = Sample([1], [2], [1], [0.0], [1.0], 1.0)
 ACTOR = "actor_rollout_ref.actor"
@@ -34,7 +34,7 @@ class DealingTest(VerlTrainerTest):
             for i, sample in enumerate([TRAINED] * size or [blank()])
         }
         for key, sample in self.samples.items():
-            self.verl.agent_loop_manager._updates.add(key, sample)
+            self.verl.agent_loop_manager._updates.add(key, Carried.of(sample))
             self.queue.fields[key]["uid"] = key
         tags = [{"seq_len": random.Random(key).randint(2, 16000)} for key in self.samples]
         return KVBatchMeta("train", list(self.samples), tags)

@@ -31,6 +31,8 @@ class Worker(engine_workers.ActorRolloutRefWorker):
     def watch(self) -> None:
         self.batches: list[TensorDict] = []
         self.updates: list[Update] = []
+        self.before_updates: list[dict[str, torch.Tensor]] = []
+        self.kept: dict[int, list[torch.Tensor]] = {}
         train_batch = self.actor.train_batch
 
         def record_and_train(data: TensorDict) -> TensorDict:
@@ -44,6 +46,22 @@ class Worker(engine_workers.ActorRolloutRefWorker):
         data = self.batches[-1]
         gradient = torch.cat([one.grad.full_tensor().flatten() for one in self.actor.engine.module.parameters()])
         self.updates.append(Update(list(map(key, data["input_ids"].unbind(), data["loss_mask"].unbind())), gradient))
+        self.before_updates.append(self.weights(None))
+
+    def weights(self, _: None) -> dict[str, torch.Tensor]:
+        return {name: one.full_tensor().detach().clone() for name, one in self.actor.engine.module.named_parameters()}
+
+    def weights_before_updates(self, _: None) -> list[dict[str, torch.Tensor]]:
+        return self.before_updates
+
+    def keep_weights(self, number: int) -> None:
+        """This method and the next stand for those of DetachActorWorker, which need a GPU."""
+        self.kept[number] = [one.detach().clone() for one in self.actor.engine.module.parameters()]
+
+    def restore_weights(self, number: int) -> None:
+        with torch.no_grad():
+            for one, kept in zip(self.actor.engine.module.parameters(), self.kept[number], strict=True):
+                one.copy_(kept)
 
     def recorded(self, _: None) -> list[Update]:
         return self.updates
@@ -125,6 +143,26 @@ class Ranks:
 
     def update_actor(self, batch: KVBatchMeta) -> TensorDict:
         return self.call("update_actor", self.shares(batch))[0]
+
+    def weights(self) -> dict[str, torch.Tensor]:
+        return self.call("weights", [None] * RANKS)[0]
+
+    def weights_before_updates(self) -> list[dict[str, torch.Tensor]]:
+        return self.call("weights_before_updates", [None] * RANKS)[0]
+
+    def save_model_to_cpu(self, number: int) -> None:
+        self.call("keep_weights", [number] * RANKS)
+
+    def restore_model_from_cpu(self, number: int) -> None:
+        self.call("restore_weights", [number] * RANKS)
+
+    def clear_cpu_model(self, number: int) -> None:
+        pass
+
+    def save_checkpoint(self, *_: object, **__: object) -> None:
+        """The ranks outlive a restart of the trainer, so they need no checkpoint."""
+
+    load_checkpoint = save_checkpoint
 
     def updates(self) -> list[Update]:
         steps = zip(*self.call("recorded", [None] * RANKS), strict=True)

@@ -25,7 +25,7 @@ from verl.workers.rollout.router import get_router_handle
 RANKS = 2
 
 
-def nothing(*_: object) -> None:
+def nothing(*_: object, **__: object) -> None:
     pass
 
 
@@ -53,14 +53,21 @@ def setup(trainer: Any) -> None:
         servers={os.environ["SERVER"]: None}, router_config_path=None, full_determinism=False, load_balancer_cls=None
     )
     vars(trainer).update(
-        global_steps=0,
-        checkpoint_manager=SimpleNamespace(update_weights=nothing, sleep_replicas=nothing),
+        checkpoint_manager=SimpleNamespace(
+            replicas=[],
+            update_weights=nothing,
+            sleep_replicas=nothing,
+            abort_replicas=nothing,
+            resume_generation_replicas=nothing,
+        ),
         reward_loop_manager=SimpleNamespace(reward_loop_worker_handles=[]),
         resource_pool_manager=SimpleNamespace(get_n_gpus=lambda: RANKS),
         actor_rollout_wg=SimpleNamespace(
             _dispatch_info={"actor": list(range(RANKS))},
             compute_log_prob=lambda batch: compute_log_prob(model, batch),
             update_actor=lambda batch: update_actor(trainer.global_steps, batch),
+            save_checkpoint=nothing,
+            load_checkpoint=nothing,
         ),
         get_llm_client=lambda: LLMServerClient(config=trainer.config, load_balancer_handle=router),
         get_teacher_client=nothing,
@@ -68,6 +75,21 @@ def setup(trainer: Any) -> None:
         _start_profiling=nothing,
         _stop_profiling=nothing,
     )
+    trainer._load_checkpoint()
+    if trainer.trainer_mode != "sync":
+        trainer.replay_buffer.sample = with_a_group_to_spare(trainer.replay_buffer)
+
+
+def with_a_group_to_spare(buffer: Any) -> Any:
+    """Lets each step wait for one more finished group than it trains, so that each checkpoint has one."""
+    sample = buffer.sample
+
+    def wait_and_sample(global_steps: int, partition_id: str, batch_size: int) -> Any:
+        if partition_id == "train":
+            buffer.wait_for_sampleable(global_steps, partition_id, batch_size + 1)
+        return sample(global_steps=global_steps, partition_id=partition_id, batch_size=batch_size)
+
+    return wait_and_sample
 
 
 def timed(submit: Any) -> Any:
@@ -108,7 +130,7 @@ def update_actor(step: int, batch: Any) -> Any:
 
 class Runner(main_ppo.TaskRunnerV1.__ray_actor_class__):  # type: ignore[misc, name-defined, unused-ignore]
     def run(self, config: Any) -> None:
-        trainer = get_trainer_cls("sync")
+        trainer = get_trainer_cls(config.trainer.v1.trainer_mode)
         trainer._setup = setup
         trainer._compute_advantage = recorded(trainer._compute_advantage)
         trainer._submit_batch_to_rollout = timed(trainer._submit_batch_to_rollout)

@@ -1,5 +1,6 @@
 """Trains with the recipe for verl and verl's own loop, and compares what its actor gets with the runs that are left when Ray has ended."""
 
+import collections
 import importlib.util
 import json
 import os
@@ -9,13 +10,13 @@ import subprocess
 
 import hydra
 import numpy
-from contract import weight
+from contract import key, key_of, weight
 from focus_rollouts import Run, trainable
 from focus_rollouts.plugins._settings import flat
 from focus_rollouts.plugins._verl.settings import KNOWN
 from loopback import ray_settings
 from omegaconf import OmegaConf
-from plugged import FOLDS, MODEL, TASKS, TREE, PluginTest
+from plugged import FOLDS, MODEL, TASKS, TREE, PluginTest, mean_reward
 from verl.single_controller.ray import ResourcePoolManager
 
 ROLLOUT = "actor_rollout_ref.rollout"
@@ -41,8 +42,8 @@ def logged(printed, name):
 
 
 class FitTest(PluginTest):
-    def fit(self):
-        """Runs the recipe. It validates on its terminal tasks, and trains on a second source, in which the embedded model makes trees and folds."""
+    def fit(self, **variables):
+        """Runs the recipe with these of its variables. It validates on its terminal tasks, and trains on a second source, in which the embedded model makes trees and folds."""
         tasks = self.dir / "tasks.jsonl"
         tasks.write_text(
             "".join(json.dumps(task | {"extra_info": {"index": i}}) + "\n" for i, task in enumerate(TASKS))
@@ -55,7 +56,7 @@ class FitTest(PluginTest):
         keys = f"""
             data.train_files={tasks} data.dataloader_num_workers=0 data.max_prompt_length=4096 data.max_response_length=12
             {ROLLOUT}.n=7 {ROLLOUT}.val_kwargs.n=1 {ROLLOUT}.agent.num_workers=1 algorithm.filter_groups.enable=True
-            transfer_queue.backend.SimpleStorage.num_data_storage_units=1
+            transfer_queue.backend.SimpleStorage.num_data_storage_units=1 trainer.save_freq=2
         """
         command = [
             RECIPE / "run.sh",
@@ -72,7 +73,7 @@ class FitTest(PluginTest):
         home = self.dir / "home"
         home.mkdir()
         guarded = ray_settings(home)
-        environment = os.environ | guarded | RAY_TUNING | recipe
+        environment = os.environ | guarded | RAY_TUNING | recipe | variables
         done = subprocess.run(
             command,
             cwd=self.dir,
@@ -108,14 +109,45 @@ class FitTest(PluginTest):
                     config.ray_kwargs.ray_init.num_cpus, queue + gpus * ResourcePoolManager.max_colocate_count
                 )
 
-    def test_two_steps_of_a_tree_with_folds(self):
-        printed = self.fit()
-        for name in "train-1", "val-1":
+    def assert_complete(self, *names):
+        for name in names:
             # The job closes its run right after the end of verl's actor.
             list(Run(self.dir / "focus" / name, follow=True, timeout=600).rows())
             subprocess.run(
                 [os.environ["FOCUS"], "verify", self.dir / "focus" / name], check=True, stdout=subprocess.DEVNULL
             )
+
+    def estimated(self, step):
+        return json.loads((self.dir / f"estimated-{step}.json").read_text())
+
+    def whole_groups(self, rows, estimated):
+        """Returns the stored rows of the groups whose sequences verl has all trained."""
+        trained = {key(ids, mask) for ids, mask, _ in estimated}
+        found = collections.Counter(row["group_id"] for row in rows if trainable(row) and key_of(row) in trained)
+        sizes = collections.Counter(row["group_id"] for row in rows if trainable(row))
+        return [row for row in rows if found[row["group_id"]] == sizes[row["group_id"]] > 0]
+
+    def test_an_asynchronous_training_goes_on_with_the_groups_of_its_checkpoint(self):
+        printed = self.fit(ASYNC="1")
+        printed += self.fit(ASYNC="1", STEPS="3", REHEARSE="0")
+        self.assert_complete("train-1", "train-2")
+        first, second = self.rows("train-1"), self.rows("train-2")
+        rewards = logged(printed, "focus/numbers/reward/mean")
+        self.assertEqual(len(rewards), 3, printed[-6000:])
+        trained = []
+        for step, reward in enumerate(rewards, 1):
+            rows = self.whole_groups(first, self.estimated(step)) + self.whole_groups(second, self.estimated(step))
+            self.assert_trained(rows, self.estimated(step))
+            self.assertAlmostEqual(reward, mean_reward(rows), places=4)
+            self.divisor_of_update(step, self.estimated(step))
+            trained += {row["group_id"] for row in rows}
+        self.assertEqual(len(trained), 3 * 2)
+        self.assertEqual(len(set(trained)), len(trained), "a group was trained twice")
+        self.assertTrue(self.whole_groups(first, self.estimated(3)), "the restart has lost the finished group")
+
+    def test_two_steps_of_a_tree_with_folds_and_a_restart(self):
+        printed = self.fit()
+        self.assert_complete("train-1", "val-1")
         self.assert_played(self.rows(), {0, 1}, 1)
         self.assert_played(self.rows("val-1"), {0, 2}, 1, rollouts=8)
         # A terminal task gets a reward only if its columns came through verl, so that its reference solution passed its test.
@@ -133,10 +165,15 @@ class FitTest(PluginTest):
             self.assertLess(numpy.loadtxt(self.dir / f"seconds-{step}.txt").sum(), generation)
             self.assertLess(generation, whole)
         self.assert_tree_with_folds(self.rows())
-        estimated = [json.loads((self.dir / f"estimated-{step}.json").read_text()) for step in (1, 2)]
+        estimated = [self.estimated(step) for step in (1, 2)]
         self.assert_trained(self.rows(), estimated[0] + estimated[1])
         divisors = [self.divisor_of_update(step, rows) for step, rows in enumerate(estimated, 1)]
         numpy.testing.assert_allclose(sum(divisors), weight(filter(trainable, self.rows())), rtol=1e-5)
+
+        self.fit(STEPS="3", REHEARSE="0")
+        self.assert_complete("train-2")
+        self.assert_played(self.rows("train-2"), {2}, 1)
+        self.assert_trained(self.rows("train-2"), self.estimated(3))
 
     def divisor_of_update(self, step, estimated):
         """Checks that the step is one update. Returns what its mean over tokens divides the estimated advantages by."""

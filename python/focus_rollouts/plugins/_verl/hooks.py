@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import functools
+from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Protocol
 
 from verl.utils.debug import marked_timer
 
 from .._jobfile import refuse
-from .._metrics import Means
 from .._player import Player
 from .images import image_problems
 from .updates import HasUpdates
@@ -23,7 +23,10 @@ class Manager(HasUpdates, Protocol):
     """The part of `FocusManager` that the hooks use."""
 
     _player: Player
-    _metrics: dict[str, Means]  # by partition: train or val
+
+    def _training(self, trainer: PPOTrainer) -> AbstractContextManager[None]: ...
+
+    def _take_metrics(self, partition: str, prefix: str) -> dict[str, float]: ...
 
 
 def _for_rewards(trainer: PPOTrainer) -> dict[str, int]:
@@ -44,16 +47,18 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> No
 
     def played(trainer: PPOTrainer, partition: str, prefix: str) -> dict[str, float]:
         manager = trainer.agent_loop_manager
-        return manager._metrics[partition].take(prefix) if isinstance(manager, manager_class) else {}
+        return manager._take_metrics(partition, prefix) if isinstance(manager, manager_class) else {}
 
     @functools.wraps(fit)
     def tell_and_fit(
         trainer: PPOTrainer, agent_loop_manager: AgentLoopManager, *args: object, **more: object
     ) -> object:
-        if isinstance(agent_loop_manager, manager_class):
-            refuse("verl", image_problems(trainer, agent_loop_manager._player.file))
-            agent_loop_manager._player.trainer = _for_rewards(trainer)
-        return fit(trainer, agent_loop_manager, *args, **more)
+        if not isinstance(agent_loop_manager, manager_class):
+            return fit(trainer, agent_loop_manager, *args, **more)
+        refuse("verl", image_problems(trainer, agent_loop_manager._player.file))
+        agent_loop_manager._player.trainer = _for_rewards(trainer)
+        with agent_loop_manager._training(trainer):
+            return fit(trainer, agent_loop_manager, *args, **more)
 
     @functools.wraps(prepare_step)
     def prepare_and_time(trainer: PPOTrainer, *args: object, **more: object) -> object:

@@ -6,6 +6,7 @@ import dataclasses
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
+from .. import _releases
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
 from .._settings import (
@@ -19,11 +20,14 @@ from .._settings import (
     Only,
     divisor_of_trees,
 )
+from .._stream import job_problems
 
 if TYPE_CHECKING:
     from omegaconf import DictConfig
 
 _TOKEN_LOSSES = ["vanilla", "dppo_tv", "dppo_kl", "gpg", "clip_cov", "kl_cov", "dro", "cispo", "bypass_mode"]
+_MODES = ["sync", "colocate_async", "separate_async"]
+_CORRECTION = "algorithm.rollout_correction"
 _ROLLOUT, _ACTOR, _BUFFER = (
     "actor_rollout_ref.rollout",
     "actor_rollout_ref.actor",
@@ -91,7 +95,7 @@ KNOWN = Known(
     """,
     limited=[
         Only("trainer.use_v1", "the plug-in needs verl's present trainer; set it to True", [True]),
-        Only("trainer.v1.trainer_mode", "the plug-in is on-policy; set it to sync", ["sync"]),
+        Only("trainer.v1.trainer_mode", f"focus knows {', '.join(_MODES)}", _MODES),
         Only("algorithm.adv_estimator", "the job computes the advantages; set it to focus", ["focus"]),
         Only("algorithm: gamma lam", "the job computes the advantages; set `credit` there", [1]),
         Only("algorithm: use_pf_ppo gdpo_*", "the job computes the advantages; set `credit` there"),
@@ -195,6 +199,41 @@ def tree_warnings(settings: Mapping[str, Any]) -> Iterator[str]:
         yield divisor_of_trees(f"{averaging}={settings[averaging]}", f"{_ROLLOUT}.n")
 
 
+def is_asynchronous(settings: Mapping[str, Any]) -> bool:
+    return bool(settings["trainer.v1.trainer_mode"] != "sync")
+
+
+def reads_logprobs(settings: Mapping[str, Any]) -> bool:
+    """Says whether the loss reads the logprobs of the servers."""
+    return any(settings.get(f"{_CORRECTION}.{key}") for key in ("bypass_mode", "rollout_is", "rollout_rs"))
+
+
+def _corrects_sequences(settings: Mapping[str, Any]) -> bool:
+    return any("seq" in (settings.get(f"{_CORRECTION}.{key}") or "") for key in ("rollout_is", "rollout_rs"))
+
+
+def staleness_warnings(settings: Mapping[str, Any], file: JobFile) -> Iterator[str]:
+    """Yields a warning if the loss of an asynchronous trainer does not correct for older weights token by token."""
+    if not reads_logprobs(settings):
+        yield f"verl trains the tokens of older weights as if the present ones had sampled them: set {_CORRECTION}.rollout_is=token"
+    elif _corrects_sequences(settings) and file.split:
+        yield f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: set {_CORRECTION}.rollout_is and rollout_rs to a mode of single tokens"
+
+
+def _asynchronous_problems(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
+    if not is_asynchronous(settings):
+        return {}
+    mode = settings["trainer.v1.trainer_mode"]
+    switch = "trainer.v1.separate_async.hybrid_rollout.enable_switch"
+    # verl 0.9 can abort requests only by pausing its servers, which would keep the job's pause from beginning.
+    is_too_old = not _releases.is_at_least(_releases.VERL[0], (0, 10))
+    return job_problems(file) | {
+        f"trainer_mode={mode} needs verl 0.10 or later: upgrade verl, or set it to sync": is_too_old,
+        f"with {switch}, servers would join, leave and sleep while the job samples: remove it": mode == "separate_async"
+        and settings.get(switch),
+    }
+
+
 def split_batch_problems(config: DictConfig) -> dict[str, object]:
     """Returns the settings that do not work if a rollout has several training sequences, for `refuse`.
 
@@ -225,9 +264,7 @@ def follow(settings: Mapping[str, Any], file: JobFile, defaults: Defaults) -> di
             or buffer.free + buffer.ramp < settings[f"{_ROLLOUT}.response_length"],
         }
     model = {key: settings.get(f"actor_rollout_ref.model.{key}") for key in ("lora_rank", "lora.rank", "lora.merge")}
-    by_row = any(
-        "seq" in (settings.get(f"algorithm.rollout_correction.{key}") or "") for key in ("rollout_is", "rollout_rs")
-    )
+    by_row = _corrects_sequences(settings)
     how = Sampling(1, None, *(settings[f"{_ROLLOUT}.{key}"] for key in ("temperature", "top_p", "top_k")))
     by_token = "set algorithm.rollout_correction.rollout_is and rollout_rs to a mode of single tokens"
     routes = settings.get(f"{_ROLLOUT}.enable_rollout_routing_replay")
@@ -236,6 +273,7 @@ def follow(settings: Mapping[str, Any], file: JobFile, defaults: Defaults) -> di
     }
     return (
         found
+        | _asynchronous_problems(settings, file)
         | file.follow_arrays(how, None, routes, "verl takes none, so remove it from `arrays`")
         | {
             f"router_replay.mode=R3 needs the experts of the servers: set {_ROLLOUT}.enable_rollout_routing_replay=True": "R3"

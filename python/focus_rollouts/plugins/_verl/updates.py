@@ -6,15 +6,15 @@ import dataclasses
 import functools
 import math
 import statistics
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
 import torch
 
 from .._jobfile import JobFile, refuse
-from .._samples import Sample
 from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
 from . import loss, padding
+from .carried import Carried
 from .settings import split_batch_problems
 
 if TYPE_CHECKING:
@@ -42,11 +42,10 @@ class Updates:
         # The keys of each update's sequences. The list is empty if verl divides the batch itself.
         self._dealt: list[list[str]] = []
 
-    def add(self, key: str, sample: Sample) -> None:
+    def add(self, key: str, carried: Carried) -> None:
         group, session, _ = key.rsplit("_", 2)
-        part = Part(group, int(session), sample.trained, sample.weight)
-        weights = sample.mask if sample.weights is None else sample.weights
-        self._rows[key] = _Row(part, sample.reward, torch.tensor(weights, dtype=torch.float32))
+        part = Part(group, int(session), carried.trained, carried.weight)
+        self._rows[key] = _Row(part, carried.reward, torch.tensor(carried.weights, dtype=torch.float32))
 
     def clear(self) -> None:
         self._rows.clear()
@@ -108,6 +107,8 @@ class HasUpdates(Protocol):
 
     _updates: Updates
 
+    def _take(self, keys: Sequence[str], step: int) -> None: ...
+
 
 class _SizedWorkers:
     """Stands for the workers during an update, because verl sets the size of a mini-batch right before it calls them."""
@@ -137,6 +138,7 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[HasUpdates]) ->
         usual = functools.partial(balance, trainer, batch, metrics, *args, **more)
         if not isinstance(trainer.agent_loop_manager, manager_class):
             return usual()
+        trainer.agent_loop_manager._take(batch.keys, trainer.global_steps)
         return trainer.agent_loop_manager._updates.balance(trainer, batch, metrics, usual)
 
     @functools.wraps(update)

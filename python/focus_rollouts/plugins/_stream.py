@@ -1,0 +1,184 @@
+"""Plays the tasks of an asynchronous trainer, each in a call that pauses and updates do not wait for.
+
+Each token gets the version of the weights that sampled it, if the plug-in keeps two rules:
+
+1. It calls `hold` before the trainer touches its servers. A request that waited in a paused server would get the
+   version from before that pause.
+2. It calls `release` only when all servers have the weights, and takes the version from the trainer's step. After an
+   error it does not call it, so no token comes from half of an update.
+
+The trainer decides which group is too stale.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from typing import NamedTuple
+
+from .._wire import JobError
+from ..job import Job
+from ..row import Row
+from ._jobfile import JobFile
+from ._player import Player
+
+# An asynchronous trainer replaces each group without a reward, so it would wait forever for a job that scores nothing.
+MAX_UNSCORED = 256
+INTERRUPT_SECONDS = 0.1
+
+Task = Mapping[str, object]
+
+
+class Group(NamedTuple):
+    """The rollouts of one task.
+
+    versions: the oldest and the newest weights that have sampled a token of it.
+    figures: what `Stream.step_metrics` needs of it. It travels in the trainer's queue, and so survives a restart.
+    """
+
+    rows: list[Row]
+    versions: tuple[int, int]
+    figures: str
+
+
+class Stream:
+    """The training job under an asynchronous trainer. Its methods belong to the thread that moves the weights.
+
+    keys: returns the job keys for the trainer's servers and sampling parameters.
+    reads_logprobs: says that the trainer's loss reads the stored logprobs.
+    """
+
+    def __init__(self, player: Player, keys: Callable[[], Mapping[str, object]], *, reads_logprobs: bool) -> None:
+        self._player = player
+        self._find_keys = keys
+        self._reads_logprobs = reads_logprobs
+        self._keys: Mapping[str, object] = {}
+        self._job: Job | None = None
+        self._version = 0
+        # While a thread holds this lock, no group reaches the trainer.
+        self.delivering = threading.Lock()
+        # The lock below guards the rest.
+        self._lock = threading.Lock()
+        self._threads: set[threading.Thread] = set()
+        self._closed = False
+        self._error: BaseException | None = None
+        self._unscored = 0  # the groups in a row that had no reward
+        self._failed: list[str] = []  # the figures of such groups since the last step
+
+    def release(self, version: int) -> None:
+        """Starts the job, or ends its pause. version: the number of steps that the trainer has finished."""
+        self.check()
+        keys = self._find_keys()
+        # `Player.job` would start a new job for other keys, and so end the groups that play.
+        if self._job and keys != self._keys:
+            raise JobError("the trainer's servers or sampling parameters have changed while groups play")
+        is_first = self._job is None
+        self._keys = keys
+        self._version = version
+        self._job = self._player.job("train", keys, version)
+        if is_first and self._reads_logprobs and self._player.has_raw_logprobs("train"):
+            raise JobError(
+                "the loss reads the logprobs of the servers, but these are those of temperature 1: "
+                "ask the servers for processed logprobs, or sample at temperature 1"
+            )
+
+    def hold(self, interrupt: Callable[[], object]) -> None:
+        """Returns when no server has a request of the job. The replies so far keep their versions.
+
+        interrupt: aborts all requests, for servers that have no route for that. It must not pause the servers: a request
+        that arrives just afterwards would wait there, and this call would wait for it.
+        """
+        if not self._job:
+            return
+        with ThreadPoolExecutor(1) as thread:
+            pause = thread.submit(self._player.rest, self._job)
+            while wait([pause], INTERRUPT_SECONDS).not_done:
+                interrupt()
+            pause.result()
+
+    def submit(self, task: Task, deliver: Callable[[Group], bool], fail: Callable[[], object]) -> None:
+        """Begins to play a task, and returns at once. It raises the first error of any earlier task.
+
+        deliver: gives the group to the trainer, and says whether it had a reward. It runs under `delivering`.
+        fail: tells the trainer after an error that this group will not come, or it would wait forever.
+        """
+        self.check()
+        (source,) = self._player.sources_of([task])
+        # A pool of threads would be a hidden limit of the open groups.
+        thread = threading.Thread(target=self._play, args=(task, source, deliver, fail), daemon=True)
+        with self._lock:
+            self._threads.add(thread)
+        thread.start()
+
+    def check(self) -> None:
+        """Raises the first error of any task."""
+        if self._error:
+            raise self._error
+
+    def step_metrics(self, trained: Sequence[str], dropped: Sequence[str], version: int) -> dict[str, float]:
+        """Records one step of the trainer in the run, and returns its metrics for the trainer's log.
+
+        trained, dropped: the `figures` of the groups that it has trained, and of those that were too stale.
+        version: the number of steps before it.
+        """
+        assert self._job
+        with self._lock:
+            failed, self._failed = self._failed, []
+        metrics = self._job._record_step([*trained, *failed], dropped, version)
+        return {f"focus/{name}": value for name, value in metrics.items()}
+
+    def close(self) -> None:
+        """Ends the jobs. The open groups reach the trainer neither as results nor as failures, so a restart repeats them."""
+        with self.delivering:
+            self._closed = True
+        self._player.close()
+        with self._lock:
+            threads = list(self._threads)
+        for thread in threads:
+            thread.join()
+
+    def _play(self, task: Task, source: str, deliver: Callable[[Group], bool], fail: Callable[[], object]) -> None:
+        assert self._job
+        try:
+            batch, figures = self._job._play_group(task, source)
+            (rows,) = batch._viewed()
+            group = Group(rows, versions_of(rows) or (self._version, self._version), figures)
+            with self.delivering:
+                if not self._closed:
+                    self._count(group, is_scored=deliver(group))
+        except BaseException as error:  # noqa: BLE001 (`check` raises it in the trainer's thread)
+            with self.delivering:
+                if not self._closed:
+                    self._error = self._error or error
+                    fail()
+        finally:
+            with self._lock:
+                self._threads.discard(threading.current_thread())
+
+    def _count(self, group: Group, *, is_scored: bool) -> None:
+        with self._lock:
+            if is_scored:
+                self._unscored = 0
+                return
+            self._unscored += 1
+            self._failed.append(group.figures)
+            if self._unscored >= MAX_UNSCORED:
+                text = f"{MAX_UNSCORED} groups in a row have no reward: `focus inspect` on the run says why"
+                self._error = self._error or JobError(text)
+
+
+def versions_of(rows: Iterable[Row]) -> tuple[int, int] | None:
+    """Returns the oldest and the newest version that has sampled a token of these rows, or None if they have no token."""
+    names = {name for row in rows for name in row["span_version"] if name}
+    if not all(name.isdecimal() for name in names):
+        raise JobError(f"nobody knows which weights have sampled a group: its versions are {sorted(names)}")
+    return (min(map(int, names)), max(map(int, names))) if names else None
+
+
+def job_problems(file: JobFile) -> dict[str, object]:
+    """Returns what no asynchronous trainer can do with a job, for `refuse`."""
+    return {
+        "the starts of a reverse curriculum are not in the checkpoints of an asynchronous trainer: "
+        "remove tasks.start, or train synchronously": any(not start.get("root") for start in file.starts)
+    }
