@@ -80,6 +80,8 @@ type loadedEnvironment struct {
 	// Text is [EnvConfig].Text, or the default of the convention.
 	Text  string
 	Tools []rollout.ToolSchema
+	// Unchecked names the tools that check their arguments themselves.
+	Unchecked []string
 	// Relays, unless it is nil, are the tools that the model sees in place of Tools.
 	Relays *[]rollout.ToolSchema
 	// RelaysReply says that one relayed call has all calls of a reply.
@@ -187,6 +189,10 @@ func (w *World) probe(ctx context.Context) (err error) {
 		},
 	}
 	for _, t := range w.loaded.Tools {
+		// A package such as tau-bench runs a call that breaks its schema, and scores what that call has changed.
+		if slices.Contains(w.loaded.Unchecked, t.Name) {
+			t.Parameters = json.RawMessage(`{}`)
+		}
 		c.Tools = append(c.Tools, w.tool(t))
 	}
 	if w.rules, err = env.NewToolEnv(c); err != nil {

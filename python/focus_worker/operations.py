@@ -99,6 +99,7 @@ async def load_code(frame: Frame) -> Mapping[str, object]:
             "text": e.text,
             "tools": e.tools,
             "relays": getattr(e.kind, "_focus_relays", e.relays),
+            "unchecked": e.operations,
             "relays_reply": e.relays_reply,
             "tasks": e.tasks,
             "either": e.either,

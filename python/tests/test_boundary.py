@@ -217,6 +217,16 @@ class Boundary(ObjectTest):
         with self.assertRaisesRegex(JobError, r"Env.step returned array.* as an end flag. Return True or False"):
             self.played(**keys)
 
+    def test_operation_gets_arguments_that_break_its_schema(self):
+        class Env(Walk):
+            def schemas(self):
+                return [{"name": "go", "parameters": {"type": "object", "required": ["where"]}}]
+
+            def operation(self, name, arguments):
+                self.go(**arguments)
+
+        self.assertEqual(self.played(env=Env).summary()["mean_reward"], 2)
+
     def test_a_converted_value_is_named_once(self):
         verdicts = iter(["0.5", "0.25", "0.75"])
         run = self.played(reward=lambda response: next(verdicts), tasks=["Go on."] * 3, out="run")

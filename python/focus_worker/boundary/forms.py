@@ -15,7 +15,7 @@ from collections.abc import Mapping
 
 from ..runtime.behaviors import Legacy
 from ..runtime.calls import FRAME, Unsupported
-from .values import native
+from .values import SCALARS, native
 
 LONGEST_VALUE = 120  # characters of a value in a warning
 MAX_NESTING = 32  # of data that `is_data` searches, because a list can contain itself
@@ -77,7 +77,8 @@ def only_item(value: object) -> object:
 def listed_flag(value: object) -> bool | None:
     """Reads a boolean, 0 or 1, also of NumPy or torch, and also alone in a list. It returns None for any other form."""
     item = only_item(value)
-    return bool(item) if isinstance(item, (int, float)) and item in (0, 1) else None
+    # 0.0 is more likely a reward in the place of the flag.
+    return bool(item) if isinstance(item, int) and item in (0, 1) else None
 
 
 def as_flag(function: object, place: str, value: object) -> bool:
@@ -122,13 +123,12 @@ def is_data(value: object, depth: int = MAX_NESTING) -> bool:
 
     Python prints all of such a value, and always in the same way.
     """
-    if value is None or isinstance(value, (str, int, float)):
-        return True
-    if isinstance(value, dict):
+    # A subclass prints its name, as in np.float64(0.5) or defaultdict(<class 'int'>, {}).
+    if type(value) is dict:
         return depth > 0 and all(is_data(item, depth - 1) for item in value.values())
-    if isinstance(value, (list, tuple)):
+    if type(value) is list or type(value) is tuple:
         return depth > 0 and all(is_data(item, depth - 1) for item in value)
-    return isinstance(value, numbers.Number) or isinstance(native(value), bool)
+    return type(value) in SCALARS
 
 
 def printed(function: object, place: str, value: object, advice: str) -> str:

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 from ..runtime.behaviors import Legacy
 from ..runtime.calls import Unsupported
-from .forms import converted, is_data, listed_text, printed, refusal
-from .pictures import TEXT_BLOCKS, has_picture, parts_of
+from .forms import converted, is_data, listed_text, printed, refusal, shown
+from .pictures import MEDIA_BLOCKS, PICTURE_BLOCKS, TEXT_BLOCKS, has_picture, parts_of
+from .values import native
 
 if TYPE_CHECKING:
     from typing import TypeGuard
@@ -21,6 +22,7 @@ Message = dict[str, object]  # a chat message as the user's code has it, which c
 
 ROLES = ("system", "developer", "user", "assistant", "tool")
 FIELDS = ("role", "content", "reasoning_content", "tool_calls", "tool_call_id", "name")
+BLOCKS = (*TEXT_BLOCKS, *PICTURE_BLOCKS, *MEDIA_BLOCKS)
 OBSERVATION, CONTENT, RESULT = "its observation", "the content of a message", "its result"
 OBSERVATION_ADVICE = 'Return a text, or messages such as [{"role": "user", "content": text}]'
 RESULT_ADVICE = "Return a text, such as json.dumps(value) or str(value)"
@@ -34,18 +36,24 @@ def prompt_of(frame: Frame) -> list[Message]:
 
 
 def is_blocks(content: object) -> TypeGuard[list[dict[str, Any]]]:
-    return isinstance(content, list) and all(isinstance(block, dict) and "type" in block for block in content)
+    """Tells content blocks from records that have a key `type`, such as the things in a room."""
+    if not isinstance(content, list) or not all(isinstance(block, dict) and "type" in block for block in content):
+        return False
+    return not content or any(block["type"] in BLOCKS for block in content)
 
 
 def blocks_text(blocks: list[dict[str, Any]]) -> str:
     """Returns the text of content blocks without pictures."""
-    if any(block["type"] not in TEXT_BLOCKS for block in blocks):
-        raise Unsupported("the environment answered with a block that is neither a text nor a picture")
+    for block in blocks:
+        if block["type"] not in TEXT_BLOCKS or "text" not in block:
+            raise Unsupported(
+                f"the environment answered with the block {shown(block)}, which is neither a text nor a picture. "
+                "If it is data, return json.dumps of it"
+            )
     return "".join(block["text"] for block in blocks)
 
 
 def is_text_blocks(content: object) -> TypeGuard[list[dict[str, Any]]]:
-    """Tells content blocks from records that have a key `type`, such as the things in a room."""
     return is_blocks(content) and all(block["type"] in TEXT_BLOCKS and "text" in block for block in content)
 
 
@@ -82,12 +90,20 @@ def messages_in(value: object) -> list[Message] | None:
         return value
     if Legacy.any_value_converts:
         return None
-    if isinstance(value, (list, tuple)):
-        messages = [message for message in map(message_of, value) if message]
-        return messages if len(messages) == len(value) else None
-    message = message_of(value)
-    # The model would not see the board of {"role": "user", "content": text, "board": board}.
-    return [message] if message and message.keys() <= set(FIELDS) else None
+    items = value if isinstance(value, (list, tuple)) else [value]
+    messages = [message for item in items if (message := message_of(item)) and not has_more(item)]
+    return messages if len(messages) == len(items) else None
+
+
+def has_more(message: Any) -> bool:
+    """Says whether a message has a field that the model would not see, as Message(role, content, board) has."""
+    if hasattr(message, "model_dump"):
+        message = message.model_dump()
+    elif hasattr(message, "_asdict"):
+        message = message._asdict()
+    fields = message if isinstance(message, Mapping) else getattr(message, "__dict__", {})
+    others = [value for name, value in fields.items() if name not in FIELDS]
+    return not all(value is None or isinstance(value, (str, list, dict)) and not value for value in others)
 
 
 def content_of(function: object, observation: object) -> object:
@@ -127,10 +143,15 @@ def observation_for_wire(function: object, observation: object) -> Any:
     messages = [] if observation is None else messages_in(observation)
     if messages is None:
         return for_wire(function, [{"role": "user", "content": content_of(function, observation)}])
-    if any(role_of(message["role"]) not in ("user", "tool") for message in messages):
-        advice = "The model reads all of it as one message of the user. Return only the new messages, with that role"
-        converted(function, OBSERVATION, observation, advice)
+    check_roles(function, messages)
     return for_wire(function, messages)
+
+
+def check_roles(function: object, messages: list[Message]) -> None:
+    """Warns if the messages of a step may be the whole conversation. A simulated user's reply has any role."""
+    if len(messages) > 1 and any(role_of(message.get("role")) not in ("user", "tool") for message in messages):
+        advice = "The model reads each of them as a message of the user. Return only the new messages, with that role"
+        converted(function, OBSERVATION, messages, advice)
 
 
 def result_content(tool: object, result: object) -> object:
@@ -150,8 +171,7 @@ def result_content(tool: object, result: object) -> object:
     text = listed_text(result)
     if text is not None:
         return text
-    is_listed = is_data(result) and not isinstance(result, enum.Enum)
-    if is_listed and not any(role_of(message["role"]) in ROLES for message in messages):
+    if is_data(native(result)) and not any(role_of(message["role"]) in ROLES for message in messages):
         return str(result)
     return printed(tool, RESULT, result, RESULT_ADVICE)
 

@@ -167,6 +167,7 @@ LoadedEnvironment = TypedDict(
         "replies": NotRequired[str],
         "text": NotRequired[str],
         "tools": NotRequired[Sequence[ToolSchema] | None],
+        "unchecked": NotRequired[Sequence[str] | None],
         "relays": NotRequired[Sequence[ToolSchema] | None],
         "relays_reply": NotRequired[bool],
         "tasks": NotRequired[str],

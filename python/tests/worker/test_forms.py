@@ -4,6 +4,7 @@ A value must be on the list of its entrance, or be named. If it is only named, t
 0.7.0, which is Python's own. python/tests/test_boundary.py has the values of NumPy, and whole jobs.
 """
 
+import collections
 import dataclasses
 import datetime
 import decimal
@@ -35,6 +36,7 @@ VALUES = {
     "one": 1,
     "two": 2,
     "float": 0.5,
+    "float of one": 1.0,
     "huge": 10**400,
     "nan": float("nan"),
     "fraction": fractions.Fraction(1, 2),
@@ -54,6 +56,9 @@ VALUES = {
     "one record": [{"n": 1}],
     "scored record": {"score": 0.5},
     "record with a date": {"at": datetime.date(2020, 1, 1)},
+    "record with a member": {"role": Role.USER},
+    "counter": collections.Counter("aa"),
+    "records with types": [{"type": "gene"}],
     "step": ("a", 0.5, False),
     "set": {1},
     "object": Board(BOARD),
@@ -69,6 +74,7 @@ VALUES = {
     "message object": Said("user", BOARD),
     "message objects": [Said(Role.USER, BOARD)],
     "message object with blocks": Said("user", [{"type": "text", "text": BOARD}]),
+    "message object with more": types.SimpleNamespace(role="user", content=BOARD, board=1),
     "message of an object": [{"role": "user", "content": Board(BOARD)}],
 }
 GAME = """
@@ -99,7 +105,8 @@ def each(want, *names):
 
 
 PRINTED_NUMBERS = {
-    name: str(VALUES[name]) for name in ("zero", "one", "two", "float", "huge", "nan", "fraction", "decimal")
+    name: str(VALUES[name])
+    for name in ("zero", "one", "two", "float", "float of one", "huge", "nan", "fraction", "decimal")
 }
 TEXTS = {name: value for name, value in VALUES.items() if isinstance(value, str)} | PRINTED_NUMBERS
 OBJECTS = each(BOARD, "blocks", "tool message", "message object", "message objects", "message object with blocks")
@@ -107,13 +114,19 @@ OBSERVATIONS = (
     TEXTS | OBJECTS | each(BOARD, "message", "messages", "tuple of messages") | each("", "none", "empty list")
 )
 FLAGS = each(True, "true", "one", "one true") | each(False, "false", "zero", "one false")
-SCORES = each(0.5, "float", "fraction", "decimal", "one number", "scored record") | {"none": None, "two": 2}
+SCORES = each(0.5, "float", "fraction", "decimal", "one number", "scored record") | {
+    "none": None,
+    "two": 2,
+    "float of one": 1,
+}
 SCORES |= {name: float(flag) for name, flag in FLAGS.items()}
 INFOS = {name: False for name, value in VALUES.items() if isinstance(value, dict)}
-INFOS |= each(False, "none", "one record", "blocks", "messages", "tuple of messages", "message of an object")
+INFOS |= each(
+    False, "none", "one record", "records with types", "blocks", "messages", "tuple of messages", "message of an object"
+)
 DATA = ["none", "true", "false", "one true", "one false", "flags", "flags by player", "one number", "numbers"]
 DATA += ["explained number", "one text", "texts", "empty dict", "record", "one record", "scored record"]
-DATA += ["message with more", "player"]
+DATA += ["message with more", "player", "records with types"]
 RESULTS = TEXTS | OBJECTS | {name: str(VALUES[name]) for name in DATA} | {"empty list": ""}
 REFUSED = object()
 
@@ -224,7 +237,13 @@ class Forms(Played):
     def test_a_step_cannot_speak_for_the_model_unseen(self):
         self.load_for("observation")
         self.through("observation", [{"role": "assistant", "content": "left"}, MESSAGE])
-        self.assertIn("one message of the user", self.warnings)
+        self.assertIn("a message of the user", self.warnings)
+
+    def test_a_named_tuple_in_another_order_is_refused(self):
+        source = "import collections\nStep = collections.namedtuple('Step', 'text done reward')\nclass Game:\n"
+        source += " def reset(self): pass\n def step(self, reply): return Step('', False, 1)"
+        with self.assertRaisesRegex(Unsupported, "reads it by position"):
+            self.play(source, "Game", {}, ["go"])
 
     def test_calls_in_the_first_messages_keep_their_names(self):
         function = {"name": "look", "arguments": '{"at": 1}'}

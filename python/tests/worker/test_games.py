@@ -31,6 +31,10 @@ class Holder:
         self.game = Quest()
         return self.game.reset()
     def step(self, reply: str) -> tuple[str, float, bool, dict]: return self.game.step(reply)
+class Limited(Holder):
+    def reset(self):
+        self.game = Holder()
+        return self.game.reset()
 class Gains(Holder):
     def step(self, reply: str) -> tuple[str, float, bool, dict]: return "", int(reply), False, self.game.step(reply)[3]
 """
@@ -68,6 +72,7 @@ class Talking(Shop):
 class Database:
     def reset(self): pass
     def schemas(self): return "users(id)"
+    def operation(self, table, kind): return "Done."
 class Wrong(Shop):
     def schemas(self): return [{"title": "refund"}]
 """
@@ -98,9 +103,18 @@ class RunningScores(Played):
         self.assertEqual([self.ask("step", s=session, text="2")["reward"] for session in ("copy", "s")], [2, 2])
 
     def test_another_step_keeps_its_rewards(self):
-        for name, want in {"Override": (8, True), "Holder": (8, True), "Gains": (1, False)}.items():
+        for name, want in {
+            "Override": (8, True),
+            "Holder": (8, True),
+            "Limited": (8, True),
+            "Gains": (1, False),
+        }.items():
             reward, _ = self.play(USERS, name, {}, self.MOVES, convention="gymnasium")
             self.assertEqual((reward, "score so far" in self.warnings), want, name)
+
+    def test_a_wrapper_that_idles_after_one_point_is_named(self):
+        self.play(USERS, "Holder", {}, ["1", "0", "0", "0"])
+        self.assertIn("score so far", self.warnings)
 
     def test_a_resumed_run_adds_them_up(self):
         self.assertEqual(self.play(USERS, "make", {}, self.MOVES, **legacy("running_scores_add_up"))[0], 8)
@@ -129,8 +143,8 @@ class Schemas(Played):
         self.play(SHOP, "Shop", {}, [("refund", {})])
         self.assertEqual(self.seen[-1]["content"], str({"error": "'name'"}))
 
-    def test_schemas_alone_is_a_tool(self):
-        self.assertEqual(self.play(SHOP, "Database", {}, [("schemas", {})])[1], ["schemas"])
+    def test_other_methods_of_these_names_are_tools(self):
+        self.assertEqual(self.play(SHOP, "Database", {}, [("schemas", {})])[1], ["operation", "schemas"])
 
     def test_a_resumed_run_keeps_its_tools(self):
         tools = self.play(SHOP, "Shop", {}, [], **legacy("schemas_is_tool"))[1]

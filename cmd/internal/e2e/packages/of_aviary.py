@@ -1,4 +1,4 @@
-"""aviary, played as its ToolSelector does: each reply is one ToolRequestMessage, with all of its calls."""
+"""aviary, played in a plain loop: each reply is one message, with all of its calls."""
 
 import asyncio
 import json
@@ -9,7 +9,7 @@ from typing import Any
 
 import aviary_tasks
 import tokens
-from aviary.core import Environment, ToolRequestMessage
+from aviary.core import Environment, Message, ToolRequestMessage
 from loops import Case, Reply, Step, play, scripts
 
 
@@ -57,7 +57,7 @@ class Aviary:
     def step(self, reply: Reply) -> Step:
         written = re.findall(r"(?s)<tool_call>(.*?)</tool_call>", reply.content)
         calls = [{"id": str(i), "function": json.loads(one)} for i, one in enumerate(written)]
-        action = ToolRequestMessage(content=None if calls else reply.content, tool_calls=calls)
+        action = ToolRequestMessage(tool_calls=calls) if calls else Message(role="assistant", content=reply.content)
         messages, reward, done, truncated = asyncio.run(self.env.step(action))
         in_order = sorted(messages, key=lambda message: getattr(message, "tool_call_id", ""))
         return Step("\n".join(message.content for message in in_order), reward, done or truncated)

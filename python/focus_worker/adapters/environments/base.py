@@ -54,6 +54,7 @@ class Environment:
     waits = False  # some of its code is async, so that one worker can play many sessions at once
     kind: type = object  # the class of the states, if it is known
     methods: Sequence[str] = ()  # the names of the methods that are tools
+    operations: Sequence[str] = ()  # the names of the tools that the method `operation` runs
     ignores_reward = ""  # the reason why nothing calls get_reward
     adds_reward = False  # get_reward is added to the rewards of `step`, although the class does not declare that
     unused: Sequence[str] = ()  # the names of the public methods that nothing calls

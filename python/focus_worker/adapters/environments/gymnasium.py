@@ -19,7 +19,7 @@ from .base import Options, as_written, packages_of, sample
 from .games import adds_get_reward, declared_adding, declares_text, gem_bases, methods_beside_step, with_suffix
 from .resets import Reset, layers_of_game
 from .steps import read_reset, read_step
-from .textworld import RunningScore
+from .textworld import RunningScore, feedback_of
 from .tools import WithTools
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ class Gymnasium(WithTools):
             call, state, frame, self.columns_of(frame), seed=frame["seed"] % 2**32, options=None
         )
         observation, info = read_reset(state.reset, first)
-        observation = with_suffix(self.kind, observation, info, self.guesses)
+        observation = with_suffix(self.kind, feedback_of(observation), info, self.guesses)
         self.running_score.begin(state)
         return state, add_observation(state.reset, prompt_of(frame), observation)
 
@@ -104,7 +104,7 @@ class Gymnasium(WithTools):
         keeps_blanks = self.text != "answer" or INDENTED.match(text)
         result = await call.run(state.step, text if keeps_blanks else text.strip())
         observation, reward, done, info = read_step(state.step, result)
-        observation = with_suffix(self.kind, observation, info, self.guesses)
+        observation = with_suffix(self.kind, feedback_of(observation), info, self.guesses)
         reward = self.running_score.reward_of(state, reward)
         answer: StepAnswer = {"messages": observation_for_wire(state.step, observation), "done": done}
         if answer["done"] and self.has_outcome:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ...boundary.forms import as_flag, converted, only_item
+from ...boundary.forms import as_flag, converted, only_item, refusal
 from ...boundary.messages import messages_in
 from ...boundary.pictures import has_picture
 from ...boundary.results import text_of
@@ -27,6 +27,8 @@ def read_step(step: object, result: object) -> Step:
         raise TypeError(
             f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends"
         )
+    if "reward" in getattr(result, "_fields", ())[2:] and not Legacy.any_value_converts:
+        raise refusal(step, "its result", result, f"focus reads it by position. Use the order {FIVE_VALUES}")
     observation, reward, *flags = result
     info = flags.pop() if len(flags) > 1 else None
     done = any([as_flag(step, "an end flag", flag) for flag in flags])  # noqa: C419 - each flag must be read

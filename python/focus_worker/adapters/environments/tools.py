@@ -18,7 +18,7 @@ from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
 from ...legacy.tools import json_use
 from ...runtime.behaviors import Legacy
-from ...runtime.calls import Call, Limit
+from ...runtime.calls import Call, Limit, Unsupported
 from .base import Environment, as_written, has_aclose, needs_arguments, sample
 
 if TYPE_CHECKING:
@@ -40,10 +40,10 @@ class WithTools(Environment):
         if has_schemas(self.kind):
             hooks += ["schemas", "operation"]
             made = sample(self.make, self.options) if made is None else made
-            described = checked_schemas(made.schemas(), f"{self.kind.__name__}.schemas")
+            described = schemas_of(made)
         names = [name for name in names if name not in hooks]
         self.unused = [name for name in self.unused if name not in hooks]
-        self.operations = {schema["name"] for schema in described}  # the tools that the method `operation` runs
+        self.operations = [schema["name"] for schema in described]
         # A class can describe its own methods, and call them from `operation`.
         self.unused = [name for name in self.unused if name not in self.operations]
         self.methods = names = [name for name in names if name not in self.operations]
@@ -92,7 +92,7 @@ class WithTools(Environment):
 
     def run_tool(self, call: Call, state: Any, name: str, arguments: dict[str, object]) -> Any:
         """Returns the awaitable result of a tool."""
-        if name in self.operations:  # focus has checked the arguments against the schema
+        if name in self.operations:
             return call.run(state.operation, name, arguments)
         method = getattr(state, name) if name in self.methods else self.functions.get(name)
         if method is None:
@@ -114,7 +114,15 @@ def has_schemas(kind: type) -> bool:
     if Legacy.schemas_is_tool or not all(callable(getattr(kind, name, None)) for name in ("schemas", "operation")):
         return False
     parameters = Signature.of(kind.operation).missing(self_names(kind, "operation"))  # type: ignore[attr-defined]
-    return len(parameters) == 2 and not needs_arguments(kind, "schemas")
+    return parameters[1:] in (["arguments"], ["args"]) and not needs_arguments(kind, "schemas")
+
+
+def schemas_of(game: Any) -> list[ToolSchema]:
+    source = f"{type(game).__name__}.schemas"
+    try:
+        return checked_schemas(game.schemas(), source)
+    except AttributeError as error:
+        raise Unsupported(f"{source} runs once, before any reset: {error}. Set that in __init__") from None
 
 
 def run_with_clash(call: Call, method: Callable[..., object], /, *args: object, **named: object) -> Awaitable[object]:

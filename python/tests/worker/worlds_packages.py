@@ -1,0 +1,71 @@
+"""Unusual uses of the real TextWorld and aviary. cmd/internal/e2e/packages has their own loops."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+from focus_worker.runtime.calls import Unsupported
+from played import Played
+
+TEXTWORLD = """
+import textworld, textworld.gym
+class Gains(textworld.core.Wrapper):
+    def reset(self):
+        self.before = 0
+        return super().reset()
+    def step(self, command):
+        state, score, done = super().step(command)
+        gain, self.before = score - self.before, score
+        return state, gain, done
+def plain(path): return textworld.gym.make(textworld.gym.register_game(path))
+def with_gains(path): return textworld.gym.make(textworld.gym.register_game(path, wrappers=[Gains]))
+def started(path): return textworld.start(path)
+"""
+AVIARY = """
+from aviary.core import DummyEnv, Message, TaskDataset, ToolRequestMessage
+class Stories(TaskDataset):
+    def __len__(self): return 3
+    def get_new_env_by_idx(self, idx): return DummyEnv(task=str(idx))
+class Kept(Stories):
+    env = DummyEnv()
+    def get_new_env_by_idx(self, idx): return self.env
+class Needy(DummyEnv):
+    def __init__(self, topic): super().__init__(topic)
+class Requests(DummyEnv):
+    async def step(self, action: ToolRequestMessage): return [Message(content=str(action.tool_calls))], 1, True, False
+class Growing(DummyEnv):
+    async def step(self, action):
+        self.tools = self.tools[1:]
+        return [], 0, False, False
+"""
+
+
+class TextWorld(Played):
+    def test_each_way_to_start_a_game_gives_its_score(self):
+        path = self.folder / "game.z8"
+        maker = [sys.executable, Path(sys.executable).with_name("tw-make"), "tw-simple", "--rewards", "dense"]
+        subprocess.run([*maker, "--goal", "brief", "--seed", "1", "--output", path], check=True, capture_output=True)
+        walkthrough = json.loads(path.with_suffix(".json").read_text())["metadata"]["walkthrough"]
+        moves = [*walkthrough[:3], "look", "look"]  # each of the first moves gives a point
+        for name, is_named in {"plain": False, "with_gains": True, "started": False}.items():
+            reward, _ = self.play(TEXTWORLD, name, {}, moves, args={"path": str(path)})
+            self.assertEqual((reward, "score so far" in self.warnings), (3, is_named), name)
+            self.assertNotIn("walkthrough", str(self.seen), name)
+
+
+class Aviary(Played):
+    def test_a_row_names_its_task_by_index(self):
+        self.play(AVIARY, "Stories", {"index": 2}, [])
+        self.assertRegex(self.seen[0]["content"], "about 2$")
+        for row in {"idx": 2}, {"index": 3}:
+            with self.assertRaisesRegex(Unsupported, "needs the column `index`"):
+                self.play(AVIARY, "Stories", row, [])
+
+    def test_a_step_for_requests_gets_a_text_as_one(self):
+        self.assertEqual(self.play(AVIARY, "Requests", {}, ["Hello."])[0], 1)
+
+    def test_refusals(self):
+        for name, text in {"Kept": "the same environment", "Needy": "needs topic", "Growing": "have changed"}.items():
+            with self.assertRaisesRegex(Unsupported, text):
+                self.play(AVIARY, name, {}, ["Hello."])
