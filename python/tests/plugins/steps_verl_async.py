@@ -213,6 +213,14 @@ class AsynchronousTest(Training):
             self.train(Scene(SEPARATE, stored_are_old=True))
         self.assertGreater(self.largest_logprob_gap(), 10 * LOGPROB_GAP)
 
+    def test_the_groups_that_verl_drops_are_reported(self):
+        self.train(Scene(COLOCATED, steps=3, sampler="max_off_policy_strategy: drop, max_off_policy_threshold: 1"))
+        dropped = [log.get("training/off_policy/evicted_samples", 0) for log in self.logs]
+        self.assertGreater(sum(dropped), 0)
+        shares = [log["focus/dropped/stale_share"] for log in self.logs]
+        self.assertEqual(shares, [count / (count + GROUPS) for count in dropped])
+        self.assertEqual(["focus/dropped/stale_length_ratio" in log for log in self.logs], list(map(bool, dropped)))
+
     def test_an_error_of_a_group_ends_the_training(self):
         with (
             mock.patch("focus_rollouts.job.Job._play_group", side_effect=JobError("the disk is full")),
