@@ -60,11 +60,12 @@ class Arguments:
         """Takes each None out of the arguments that would replace a default only because the row lacks the column."""
         signature = self.code.signature
         for name in signature.optional.intersection(given).difference(self.code.options):
+            value = given[name]
             if not self.convention.is_batch:
-                if given[name] is None and self.is_lacking(samples[0], name):
+                if value is None and self.is_lacking(samples[0], name):
                     del given[name]
-            elif isinstance(given[name], list) and len(given[name]) == len(samples):
-                given[name] = self.with_default(function, name, given[name], samples)
+            elif isinstance(value, list) and len(value) == len(samples):
+                given[name] = self.with_default(function, name, value, samples)
         if "empty" in samples[0]:  # the samples of a call have one row
             columns = self.convention.passed_columns(samples[0]["row"], ()).keys() & given.keys()
             defaults = {name: signature.defaults.get(name) for name in columns.difference(self.code.options)}

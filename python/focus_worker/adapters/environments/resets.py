@@ -137,7 +137,8 @@ def warn_of_lost_defaults(state: Game, signature: Signature, frame: Frame, colum
     if not in_keywords:
         return
     # **kwargs keep their None, and may reach the `reset` of a base class or of a wrapped game.
-    bases = {base.__name__: Signature.of(base.reset) for base in type(state).__mro__[1:] if "reset" in vars(base)}
+    members = {base.__name__: vars(base) for base in type(state).__mro__[1:]}
+    bases = {name: Signature.of(own["reset"]) for name, own in members.items() if "reset" in own}
     for inner, reset in {**bases, **wrapped_resets(state)}.items():
         for name in sorted(in_keywords):
             if (default := reset.defaults.get(name)) is not None:
