@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"focus/internal/blame"
+	"focus/internal/pausetime"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -17,7 +18,7 @@ func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (*ro
 	gctx := ctx
 	if a.cfg.GenerateTimeout > 0 {
 		var cancel context.CancelFunc
-		gctx, cancel = context.WithTimeout(ctx, a.cfg.GenerateTimeout)
+		gctx, cancel = pausetime.WithTimeout(pausetime.With(ctx, a.can.PausedTime), a.cfg.GenerateTimeout)
 		defer cancel()
 	}
 	whose := origin(x.task, x.branch, x.Place)

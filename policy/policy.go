@@ -3,6 +3,7 @@ package policy
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"focus/internal/notice"
 	"focus/internal/sampler"
@@ -139,6 +140,9 @@ type Abilities struct {
 	// Pause returns when the servers work on no request, and sends none until resume is called.
 	// Replies that it has interrupted then go on.
 	Pause func(context.Context) (resume func(), err error)
+	// PausedTime returns for how long pauses and updates of the weights have held back requests so far. That time
+	// counts towards no time limit of a request or a search.
+	PausedTime func() time.Duration
 	// Servers returns the state and the counts of each server, also of those that have left.
 	Servers func() []Server
 	// Samplers returns the servers that get work, for the tests of focus doctor. Only the policies of focus set it.

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"focus/agent"
+	"focus/internal/pausetime"
 	"focus/rollout"
 	"focus/search"
 )
@@ -107,7 +107,7 @@ func release(path []search.Checkpoint) {
 
 // expand plays one expansion, and asks for the values of its checkpoints.
 func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Node, x search.Expansion) expansionOutcome {
-	began := time.Now()
+	watch := pausetime.StartWith(p.pausedTime)
 	request := agent.Expansion{Task: task, Branch: x.Branch, Decisions: x.Decisions, Keep: x.Keep, Sampling: x.Sampling.Params, Hint: x.Hint}
 	if x.From != search.Root {
 		request.From = &from.State
@@ -133,7 +133,7 @@ func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Nod
 	out.Cost = costOf(turns)
 	out.Cost.PromptTokens += int(scored.Load())
 	out.Cost.ToolCalls += from.Replay
-	out.Cost.WallTime = time.Since(began)
+	out.Cost.WallTime = watch.Elapsed()
 	return out
 }
 

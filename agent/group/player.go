@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"focus/agent"
 	contexts "focus/context"
@@ -39,6 +40,8 @@ type Player struct {
 	strategy search.Strategy
 	value    value.Func
 	seed     runseed.Seed
+	// pausedTime is the ability of the policy, and may be nil.
+	pausedTime func() time.Duration
 }
 
 var errNotMade = errors.New("group: make the Player with group.New")
@@ -62,6 +65,7 @@ func New(ctx context.Context, c Config) (*Player, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.pausedTime = c.Agent.Policy.Abilities().PausedTime
 	if err := p.check(); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"focus/internal/backoff"
+	"focus/internal/pausetime"
 )
 
 // ErrStillGone says that a server did not come back in time. Nobody waits for it a second time.
@@ -41,7 +42,10 @@ func InJob(ctx context.Context) bool { return ctx.Value(outageWaitKey{}) != nil 
 // Await calls try, and calls it again as long as its error is [Gone]. When the [OutageWait] of ctx is
 // over, it returns an error that is also [ErrStillGone]. If ctx has no OutageWait, as before the start
 // of a job, Await calls try once. A time limit for one request belongs inside try.
-func Await(ctx context.Context, try func() error) error {
+func Await(ctx context.Context, try func() error) error { return AwaitBesidePauses(ctx, nil, try) }
+
+// AwaitBesidePauses is like [Await], but the time that paused adds up does not count towards the limit. paused may be nil.
+func AwaitBesidePauses(ctx context.Context, paused func() time.Duration, try func() error) error {
 	err := try()
 	if !worthWaiting(err) {
 		return err
@@ -50,12 +54,13 @@ func Await(ctx context.Context, try func() error) error {
 	if outage == nil || outage.Limit <= 0 {
 		return err
 	}
-	w := &Wait{time.Now(), err}
+	waited := pausetime.StartWith(paused)
+	w := &Wait{waited.Began(), err}
 	leave := outage.enter(w)
 	defer leave()
 	pauses := backoff.Doubling{First: 200 * time.Millisecond, Longest: 5 * time.Second}
 	for retry := 0; worthWaiting(err); retry++ {
-		if time.Since(w.Since) >= outage.Limit {
+		if waited.Elapsed() >= outage.Limit {
 			return fmt.Errorf("%w within %s (run.outage_wait): %w", ErrStillGone, outage.Limit, err)
 		}
 		if err := pauses.Wait(ctx, retry, 0); err != nil {

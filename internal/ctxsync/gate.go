@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"focus/internal/account"
+	"focus/internal/pausetime"
 )
 
 // Gate lets many callers pass at once, until one shuts it. To pass takes one slot, and to shut takes all.
@@ -30,5 +31,5 @@ func (g Gate) Pass(ctx context.Context, f func() error) error {
 		return err
 	}
 	defer g.slots.Release(1)
-	return f()
+	return pausetime.Serving(ctx, f)
 }

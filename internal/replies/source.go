@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"sync"
-	"time"
 
+	"focus/internal/pausetime"
 	"focus/rollout"
 )
 
@@ -49,10 +49,11 @@ func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, 
 	}
 	l.asked.Add(1)
 	sent := l.send(n)
-	began := time.Now()
+	watch := pausetime.Start(ctx)
 	c, full, err := ask()
 	sent.ended.Store(err == nil || !errors.Is(ctx.Err(), context.Canceled))
-	c.Started, c.Latency = began.Round(0), time.Since(began)
+	// The latency counts towards a search's wall time when the reply comes from the log, so it has no pause.
+	c.Started, c.Latency = watch.Began().Round(0), watch.Elapsed()
 	if full != nil {
 		payload, _ := json.Marshal(full) // strings and numbers can always be written
 		l.add(kindFull, n, payload)

@@ -6,7 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"focus/internal/blame"
 	"focus/internal/ctxsync"
+	"focus/internal/pausetime"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 )
@@ -24,6 +26,7 @@ type pauser struct {
 	checks sync.Map
 	// pausing counts the pauses that are waiting for running requests to end.
 	pausing atomic.Int32
+	clock   pausetime.Clock
 }
 
 func newPauser(fleet *fleet, served *servedModel, aborter *aborter) *pauser {
@@ -35,12 +38,23 @@ func (p *pauser) outsidePause(ctx context.Context, send func() error) error {
 	return p.sending.Pass(ctx, send)
 }
 
+// awaitServer is [blame.Await] for a request. A pause is no part of the wait, because no check can find a server back then.
+func (p *pauser) awaitServer(ctx context.Context, try func() error) error {
+	return blame.AwaitBesidePauses(ctx, p.clock.Total, try)
+}
+
 // isBeginning reports whether a pause is waiting for running requests to end, and so is aborting them.
 func (p *pauser) isBeginning() bool { return p.pausing.Load() > 0 }
 
 // pause keeps all requests and checks away from the servers until resume is called. It aborts the running requests, so
 // that it need not wait for the longest reply. A server without a route for aborts finishes its requests.
 func (p *pauser) pause(ctx context.Context) (resume func(), err error) {
+	p.clock.Begin()
+	defer func() {
+		if err != nil {
+			p.clock.End()
+		}
+	}()
 	p.pausing.Add(1)
 	shut := make(chan error)
 	go func() { shut <- p.sending.Shut(ctx) }()
@@ -61,6 +75,7 @@ func (p *pauser) pause(ctx context.Context) (resume func(), err error) {
 			p.aborter.awaitAll()
 			return func() {
 				p.served.weightChanges.Add(1) // the weights may have changed, also if they keep their name
+				p.clock.End()
 				p.checking.Open()
 				p.sending.Open()
 			}, nil

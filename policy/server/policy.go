@@ -143,6 +143,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.CheckUpdate = p.loader.checkUpdate
 	a.UpdateMetrics = p.loader.history.Metrics
 	a.Pause = p.pauseForTrainer
+	a.PausedTime = p.pauser.clock.Total
 	a.Servers = p.Servers
 	a.Samplers = p.prober.samplers
 	a.Train = p.train

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
@@ -69,6 +70,25 @@ func TestAGoneServerIsWaitedFor(t *testing.T) {
 		require.ErrorIs(t, err, blame.ErrStillGone)
 		require.Equal(t, blame.Gone, blame.Of(err))
 		require.InDelta(t, 15, time.Since(started).Minutes(), 1)
+	})
+}
+
+func TestAPauseIsNoPartOfTheWaitForAGoneServer(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", steady())
+		p := c.policy("a", func(c *Config) { c.Retries = 0 })
+		ctx := blame.WithOutageWait(t.Context(), &blame.OutageWait{Limit: 15 * time.Minute})
+		c.kill("a")
+		time.AfterFunc(5*time.Minute, func() {
+			resume, err := p.Abilities().Pause(t.Context())
+			assert.NoError(t, err)
+			time.AfterFunc(20*time.Minute, resume)
+		})
+		started := time.Now()
+		_, err := p.Generate(ctx, prompt(1), sampling(4))
+		require.ErrorIs(t, err, blame.ErrStillGone)
+		require.InDelta(t, 35, time.Since(started).Minutes(), 1)
+		require.InDelta(t, 20, p.Abilities().PausedTime().Minutes(), 0.1)
 	})
 }
 

@@ -53,7 +53,7 @@ type requestState struct {
 func (re *retrier) request(ctx context.Context, conv *conversation, req *dialect.Request) (dialect.Piece, *replica, error) {
 	req.Session = policy.OriginOf(ctx).Session
 	c := requestState{conv: conv, req: req}
-	if err := blame.Await(ctx, func() error { return re.retry(ctx, &c) }); err != nil {
+	if err := re.pauser.awaitServer(ctx, func() error { return re.retry(ctx, &c) }); err != nil {
 		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), explainPictures(req, err))
 	}
 	return c.part, c.last.Server.replica, nil
@@ -123,7 +123,7 @@ func (re *retrier) attemptOnce(ctx context.Context, c *requestState) error {
 // awaitReplica waits until a replica is up and has room for the request.
 func (re *retrier) awaitReplica(ctx context.Context, c *requestState) error {
 	defer account.Begin(ctx, account.Held).End()
-	return blame.Await(ctx, func() error { return re.acquire(ctx, c) })
+	return re.pauser.awaitServer(ctx, func() error { return re.acquire(ctx, c) })
 }
 
 func (re *retrier) acquire(ctx context.Context, c *requestState) error {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/internal/blame"
+	"focus/internal/pausetime"
 	"focus/internal/throttle"
 	"focus/rollout"
 )
@@ -77,6 +78,7 @@ type engine struct {
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
 // the infrastructure kept failing, the error is a [*GaveUpError].
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
+	ctx = pausetime.With(ctx, c.Policy.Abilities().PausedTime)
 	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warnings))
 	defer cancel()
 	if c.Bind != nil {

@@ -16,6 +16,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/figures"
 	"focus/internal/kvslot"
+	"focus/internal/pausetime"
 	"focus/internal/replay"
 	"focus/internal/replies"
 	"focus/internal/secret"
@@ -90,10 +91,10 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 		at.discardAttempt()
 		out.Attempt++
 	}
-	began := time.Now()
+	watch := pausetime.Start(ctx)
 	err := r.run(ctx, func(ctx context.Context) error {
 		// The clock starts again, because the wait for a slot or a server is no cost of the rollout.
-		began = time.Now()
+		watch = pausetime.Start(ctx)
 		// An attempt that was repeated after the wait for a server can have left checkpoints.
 		at.discardAttempt()
 		out.Cost = search.Cost{}
@@ -109,7 +110,7 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 					at.lost = err
 				}
 				at.discardAttempt()
-				began = time.Now()
+				watch = pausetime.Start(ctx)
 				out.Cost = search.Cost{}
 			}
 		})
@@ -122,7 +123,7 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 	at.count.UnusedSummaries(at.unused)
 	out.Failure = at.settle(ctx, err)
 	out.Path = at.estimated()
-	out.Cost.WallTime += time.Since(began)
+	out.Cost.WallTime += watch.Elapsed()
 	return out
 }
 

@@ -20,6 +20,7 @@
 //   - lifecycle (lifecycle.go) knows whether the session still runs, and which failure, limit or refusal has ended it.
 //   - pictureChecker (picturechecker.go) finds out whether the policy can show the pictures of a request.
 //   - gate (gate.go) lets the handlers in, and waits for them at the end.
+//   - missedReplies (missed.go) knows the requests that the program has given up during a pause of the policy.
 //   - counter (counter.go) and waitTime (waiting.go) hold the counts of the rollout, and its time of waiting for models.
 //
 // The scheduler has six parts. Four of them must change in one step when a request is admitted or a reply arrives, so
@@ -108,6 +109,7 @@
 //  24. Messages are the same only with the same pictures, also in a replay. A policy that may take pictures must
 //     prove it at the first one, or the job stops. A picture that the model does not see is refused or counted.
 //  25. A reply with a token of pictures ends the session, and the program does not get it.
+//  26. A program that gives up a request which has waited for a pause has no reward, unless a retry gets an answer.
 //
 // # Use
 //

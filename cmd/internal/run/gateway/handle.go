@@ -3,10 +3,12 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/pausetime"
 )
 
 // serve answers a request that has the key of the session.
@@ -46,12 +48,17 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 	if route.Kind == wire.Generate {
 		s.requests.Add(1)
 	}
+	watch := pausetime.Start(s.life.ctx)
 	if !s.gate.takeSlot() {
 		route.API.WriteError(w, errSessionOver)
 		return
 	}
 	defer s.gate.freeSlot()
 	req, err := s.read(w, r, route)
+	// A client can give up while it waits for a slot, because paused requests hold all of them.
+	if errors.Is(err, context.Canceled) && watch.Paused() > 0 && !s.life.isOver() {
+		s.missed.add(nil)
+	}
 	if err != nil {
 		route.API.WriteError(w, s.scheduler.refuse(err))
 		return
@@ -61,7 +68,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 		return
 	}
 	s.noteModelName(req.Model)
-	s.serveReply(r.Context(), w, req)
+	s.serveReply(r.Context(), w, req, watch)
 }
 
 // read reads and parses the body of a request, and checks its size.
@@ -84,14 +91,37 @@ func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route)
 	return req, nil
 }
 
-// serveReply answers a request with the replies of its turns. ctx ends when the client leaves.
-func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wire.Request) {
+// serveReply answers a request for a reply. ctx ends when the client leaves, and watch was started when it came.
+func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wire.Request, watch pausetime.Stopwatch) {
 	answer := req.Hold(w)
 	defer answer.Close()
-	choices, err := s.admit(ctx, req)
-	if err != nil {
+	if err := s.check(req); err != nil {
 		answer.Fail(s.scheduler.refuse(err))
 		return
+	}
+	repeatsMissed := s.missed.takeOver(req)
+	answeredBefore := s.answered.Load()
+	switch {
+	case s.answer(ctx, w, req, answer):
+		s.answered.Add(1)
+	case !repeatsMissed && watch.Paused() == 0:
+		// No pause has delayed the request.
+	case !s.life.isOver():
+		s.missed.add(req)
+	case s.answered.Load() == answeredBefore:
+		// The program has got nothing from the model since this request. If it has ended by itself, it has given up,
+		// although its connection is still open. A request in the background of other turns is no such case.
+		s.missed.addOpenAtEnd()
+	}
+}
+
+// answer sends the replies of a request's turns, or a refusal. It reports false if the client has left or the session
+// has ended before that.
+func (s *Session) answer(ctx context.Context, w http.ResponseWriter, req *wire.Request, answer *wire.Answer) bool {
+	choices, err := s.scheduler.admit(ctx, req)
+	if err != nil {
+		answer.Fail(s.scheduler.refuse(err))
+		return ctx.Err() == nil && !s.life.isOver()
 	}
 	delivered := false
 	defer func() { s.scheduler.stopWaiting(choices, delivered) }()
@@ -101,11 +131,11 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 		select {
 		case <-t.done:
 		case <-ctx.Done():
-			return
+			return false
 		}
 		if t.err != nil {
 			answer.Fail(s.scheduler.refuse(t.err))
-			return
+			return ctx.Err() == nil && !s.life.isOver()
 		}
 		replies = append(replies, t.replyWithEcho())
 	}
@@ -114,20 +144,18 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 	defer stop()
 	// A write to a client that has left can succeed, and the reply would be trained although nobody got it.
 	if ctx.Err() != nil {
-		return
+		return false
 	}
 	delivered = answer.Send(replies[0], replies[1:]...) == nil
+	return delivered
 }
 
-// admit checks a request for a reply, and returns the turns that the scheduler gives it.
-func (s *Session) admit(ctx context.Context, req *wire.Request) ([]*turn, error) {
+// check returns an error if a request for a reply cannot be served, and otherwise prepares it.
+func (s *Session) check(req *wire.Request) error {
 	if err := cmp.Or(s.model.checkPlain(req), s.model.checkLogprobs(req)); err != nil {
-		return nil, err
+		return err
 	}
-	if err := s.prepare(req); err != nil {
-		return nil, err
-	}
-	return s.scheduler.admit(ctx, req)
+	return s.prepare(req)
 }
 
 // prepare gives a request its whole history, and checks that the policy can render its pictures.

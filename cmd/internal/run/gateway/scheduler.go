@@ -6,6 +6,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/pausetime"
 	"focus/rollout"
 )
 
@@ -57,7 +58,8 @@ func newScheduler(m *Model, x *agent.Expansion, life *lifecycle, counts *counter
 	return s
 }
 
-// retryGracePeriod is how long a generation goes on without a client, so that a retry can join it.
+// retryGracePeriod is how long a generation goes on without a client, so that a retry can join it. Pauses of the
+// policy do not count.
 const retryGracePeriod = 30 * time.Second
 
 // stopWaiting records that a request has ended, with or without the replies of its turns.
@@ -69,7 +71,7 @@ func (s *scheduler) stopWaiting(choices []*turn, delivered bool) {
 		t.waiters--
 		// A client whose timeout has passed usually asks again at once, and then needs no second generation.
 		if t.waiters == 0 && t.repliedAt == 0 {
-			t.graceTimer = time.AfterFunc(retryGracePeriod, t.cancel)
+			t.graceTimer = pausetime.AfterFunc(s.life.ctx, retryGracePeriod, t.cancel)
 		}
 	}
 }

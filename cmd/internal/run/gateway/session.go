@@ -31,12 +31,13 @@ type Session struct {
 	pictures  *pictureChecker
 	scheduler *scheduler
 	others    *otherCalls
+	missed    missedReplies
 
 	// responses and pictureStore keep what later requests of the program may refer to.
 	responses    wire.Store
 	pictureStore wire.Pictures
-	// requests counts the requests for a reply.
-	requests atomic.Int64
+	// requests counts the requests for a reply, and answered those of the trained policy that got their answer.
+	requests, answered atomic.Int64
 
 	// mu guards the three fields below.
 	mu sync.Mutex
@@ -173,6 +174,9 @@ func (s *Session) shutDown() {
 // setResults builds the rollout and its record, after all requests and all calls of other models have ended.
 func (s *Session) setResults(calls []*otherCall, stop rollout.StopReason, failure *rollout.Failure) {
 	causes := s.life.stopCauses()
+	if causes.err == nil {
+		causes.err = s.missed.err(causes, stop)
+	}
 	if causes.err == nil {
 		causes.err = s.scheduler.checkBranchPointReached(stop)
 	}

@@ -2,10 +2,10 @@ package gateway
 
 import (
 	"context"
-	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/pausetime"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -47,7 +47,7 @@ type turn struct {
 	waiters int
 	// cancel ends the generation. graceTimer calls it when no request has waited for the reply for some time.
 	cancel     context.CancelFunc
-	graceTimer *time.Timer
+	graceTimer *pausetime.Timer
 
 	// parentReply is the recorded reply, if a branch replays the turn. Its Turn belongs to the parent, and must
 	// not change. parentIndex is the position of that turn in the parent's log.

@@ -4,22 +4,64 @@ import (
 	"context"
 
 	"focus/internal/ctxsync"
+	"focus/internal/pausetime"
 	"focus/policy"
 	"focus/rollout"
 )
 
-// Pausable returns a policy that has the ability Pause. If p lacks that ability, a pause holds back new requests and
-// waits for the running ones to end.
+// Pausable returns a policy that has the abilities Pause and PausedTime. If p lacks the first, a pause holds back new
+// requests and waits for the running ones to end.
 func Pausable(p policy.Policy) policy.Policy {
-	if p.Abilities().Pause != nil {
-		return p
+	switch can := p.Abilities(); {
+	case can.Pause == nil:
+		return gatedPolicy{p, ctxsync.NewGate(), new(pausetime.Clock)}
+	case can.PausedTime == nil:
+		return timedPolicy{p, new(pausetime.Clock)}
 	}
-	return gatedPolicy{p, ctxsync.NewGate()}
+	return p
+}
+
+// timedPolicy measures the pauses of a policy that does not do so itself.
+type timedPolicy struct {
+	policy.Policy
+	clock *pausetime.Clock
+}
+
+func (p timedPolicy) Abilities() policy.Abilities {
+	can := p.Policy.Abilities()
+	pause := can.Pause
+	can.PausedTime = p.clock.Total
+	can.Pause = func(ctx context.Context) (func(), error) {
+		resume, err := pause(ctx)
+		if err != nil {
+			return nil, err
+		}
+		// The clock starts only now, because the pause may have needed a time limit to end a request that hangs.
+		p.clock.Begin()
+		return func() {
+			resume()
+			p.clock.End()
+		}, nil
+	}
+	return can
 }
 
 type gatedPolicy struct {
 	policy.Policy
-	gate ctxsync.Gate
+	gate  ctxsync.Gate
+	clock *pausetime.Clock
+}
+
+func (p gatedPolicy) pause(ctx context.Context) (resume func(), err error) {
+	p.clock.Begin()
+	if err := p.gate.Shut(ctx); err != nil {
+		p.clock.End()
+		return nil, err
+	}
+	return func() {
+		p.clock.End()
+		p.gate.Open()
+	}, nil
 }
 
 func (p gatedPolicy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (c rollout.Completion, err error) {
@@ -32,7 +74,8 @@ func (p gatedPolicy) Generate(ctx context.Context, prompt policy.Prompt, sp roll
 
 func (p gatedPolicy) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
-	can.Pause = func(ctx context.Context) (func(), error) { return p.gate.Open, p.gate.Shut(ctx) }
+	can.Pause = p.pause
+	can.PausedTime = p.clock.Total
 	if score := can.Score; score != nil {
 		can.Score = func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) (out []float32, err error) {
 			err = p.gate.Pass(ctx, func() error {
