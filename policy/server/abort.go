@@ -50,10 +50,13 @@ func (a *aborter) abortEach(r *replica, ids []string) {
 	switch {
 	case s.Abort == "", len(ids) == 0:
 		// With an empty list, vLLM would stop the requests of all its clients.
-	case s.ranks() == 1, list == nil:
+	case list == nil:
 		for _, id := range ids {
 			a.abort(r, s, id)
 		}
+	case s.ranks() == 1:
+		// A pause can find thousands of requests, and an abort for each would delay it by seconds.
+		a.sendAbort(r.conn, s.Abort, list(ids))
 	default:
 		// vLLM starts an API process for each rank, and each knows only the requests that it has taken. The kernel
 		// chooses the process for a connection, so the whole list goes over several new ones.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/policy/internal/dialect"
 )
 
 func TestAborterLimitsItsConnectionsAndWaitsForAll(t *testing.T) {
@@ -19,6 +21,7 @@ func TestAborterLimitsItsConnectionsAndWaitsForAll(t *testing.T) {
 			time.Sleep(abortTimeout / 10)
 			return status(http.StatusOK)(r)
 		}), "a")[0]
+		r.probeResult.Load().id.Dialect = dialect.SGLang() // it needs an abort for each request
 		a := newAborter(backgroundOf(t), "")
 		ids := slices.Repeat([]string{"id"}, maxAborts+3)
 

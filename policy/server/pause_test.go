@@ -51,6 +51,23 @@ func TestAPauseInterruptsRepliesAndTheTrainerNamesTheWeights(t *testing.T) {
 	}
 }
 
+func TestAPauseAbortsAllRequestsOfAServerWithOneCall(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		a := c.start("a", fake.Config{Script: fake.Chain(1 << 30), Latency: fake.Latency{PerToken: time.Second}, Interruptible: true})
+		p := c.policy("a")
+		var replies sync.WaitGroup
+		replies.Go(func() { play(t.Context(), t, p, 20) })
+		time.Sleep(1500 * time.Millisecond)
+		before := a.Stats()
+		resume, err := p.Abilities().Pause(t.Context())
+		require.NoError(t, err)
+		assert.EqualValues(t, 20, before.Active)
+		assert.EqualValues(t, 1, a.Stats().Aborts-before.Aborts)
+		resume()
+		replies.Wait()
+	})
+}
+
 // slowLine delays each request, and counts those that arrive.
 type slowLine struct {
 	delay   time.Duration

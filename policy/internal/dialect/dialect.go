@@ -28,8 +28,8 @@ type Dialect struct {
 	// id.
 	AbortPaths []string
 	AbortBody  func(id string) any
-	// AbortListBody returns the body that aborts several requests at once. It is set if a server with several ranks has
-	// several processes behind its address, of which each aborts only its own requests.
+	// AbortListBody returns the body that aborts several requests at once. It is nil if the server has no such
+	// request. A server with several ranks needs it if each rank has an API process of its own.
 	AbortListBody func(ids []string) any
 	// Accepts refuses sampling parameters that the server would change or refuse.
 	Accepts func(rollout.SamplingParams) error
