@@ -211,7 +211,7 @@ class Boundary(ObjectTest):
             run = self.played(**self.game_of(lambda value, make=make: make([value])), out=f"run{i}")
             self.assertEqual((run.summary()["mean_reward"], self.converted(f"run{i}")), (1.5, []))
 
-    def test_several_flags_give_no_reward_even_with_on_error_zero(self):
+    def test_several_flags_stop_the_job_even_with_on_error_zero(self):
         keys = self.game_of(lambda value: value if value == 0.5 else np.array([value, value]))
         keys["env"] = {"path": keys["env"], "on_error": "zero"}
         with self.assertRaisesRegex(JobError, r"Env.step returned array.* as an end flag. Return True or False"):

@@ -138,9 +138,11 @@ class Defaults(Columns):
         def score(completions, bonus=None):
             return [number(one) for one in bonus]
 
-        got, (told,) = self.played(reward=score)
-        self.assertEqual(got, WITHOUT)
-        self.assertRegex(told, "score gets a list with None for each completion in bonus")
+        for default in None, ():
+            score.__defaults__ = (default,)
+            got, (told,) = self.played(reward=score)
+            self.assertEqual(got, WITHOUT)
+            self.assertRegex(told, "score gets a list with None for each completion in bonus")
 
     def test_a_decorator_that_hides_the_parameters(self):
         code = "def logged(f): return lambda **named: f(**named)\n@logged\n"

@@ -45,7 +45,15 @@ from ._verl.asynchronous import FIGURES, SEQUENCE, Asynchronous
 from ._verl.carried import Carried
 from ._verl.defaults import defaults_of
 from ._verl.rehearsal import rehearse
-from ._verl.settings import SPELLING, follow, is_asynchronous, overlong_buffer, reads_logprobs, staleness_warnings, tree_warnings
+from ._verl.settings import (
+    SPELLING,
+    follow,
+    is_asynchronous,
+    overlong_buffer,
+    reads_logprobs,
+    staleness_warnings,
+    tree_warnings,
+)
 
 if TYPE_CHECKING:
     from omegaconf import DictConfig

@@ -11,9 +11,9 @@ import enum
 import functools
 import numbers
 import reprlib
-from collections.abc import Mapping
 
 from ..runtime.behaviors import Legacy
+from ..runtime.blame import JobError
 from ..runtime.calls import FRAME, Unsupported
 from .values import SCALARS, native
 
@@ -23,7 +23,7 @@ FALSE_WORDS = ("false", "no", "0")
 FLAG_ADVICE = "Return True or False"
 
 SHORT = reprlib.Repr()
-SHORT.maxstring = SHORT.maxother = LONGEST_VALUE
+SHORT.maxstring = SHORT.maxother = 10 * LONGEST_VALUE  # its own cut must lie behind that of `shown`
 
 
 def name_of(function: object) -> str:
@@ -42,7 +42,11 @@ def shown(value: object) -> str:
         text = " ".join(SHORT.repr(value).splitlines())
     except Exception:  # noqa: BLE001 (a value of the user can raise anything)
         return f"a {type(value).__name__}"
-    return text if len(text) <= LONGEST_VALUE else text[:LONGEST_VALUE] + "..."
+    if len(text) <= LONGEST_VALUE:
+        return text
+    # focus hides a secret only if it sees all of it, so no word is cut.
+    whole_words = text[:LONGEST_VALUE].rpartition(" ")[0]
+    return f"{whole_words} ..." if whole_words else f"a long {type(value).__name__}"
 
 
 def converted(function: object, place: str, value: object, advice: str) -> None:
@@ -91,17 +95,20 @@ def as_flag(function: object, place: str, value: object) -> bool:
     # Python takes "False" and [False, False] for true. A game with such a flag has never played more than one move.
     is_array = hasattr(value, "ndim") and value.ndim > 0
     if is_array or says_false(value):
-        raise refusal(function, place, value, FLAG_ADVICE)
+        raise unclear_flag(function, place, value, FLAG_ADVICE)
     converted(function, place, value, f"focus takes it for {bool(value)}, as Python does. {FLAG_ADVICE}")
     return bool(value)
+
+
+def unclear_flag(function: object, place: str, value: object, advice: str) -> JobError:
+    """Returns the error that stops the job. If only its rollout failed, the training would lack those that end so."""
+    return JobError(str(refusal(function, place, value, advice)))
 
 
 def says_false(value: object) -> bool:
     """Says whether a text spells a false flag, or a collection of booleans has one."""
     if isinstance(value, str):
         return value.strip().lower() in FALSE_WORDS
-    if isinstance(value, Mapping):
-        value = list(value.values())
     if not isinstance(value, (list, tuple, set)):
         return False
     items = [only_item(item) for item in value]

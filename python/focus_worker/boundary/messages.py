@@ -101,8 +101,9 @@ def has_more(message: Any) -> bool:
         message = message.model_dump()
     elif hasattr(message, "_asdict"):
         message = message._asdict()
-    fields = message if isinstance(message, Mapping) else getattr(message, "__dict__", {})
-    others = [value for name, value in fields.items() if name not in FIELDS]
+    slots = [name for base in type(message).__mro__ for name in vars(base).get("__slots__", ()) if name[0] != "_"]
+    names = message if isinstance(message, Mapping) else [*getattr(message, "__dict__", ()), *slots]
+    others = [field_of(message, name) for name in names if name not in FIELDS]
     return not all(value is None or isinstance(value, (str, list, dict)) and not value for value in others)
 
 
@@ -141,6 +142,9 @@ def observation_for_wire(function: object, observation: object) -> Any:
     if Legacy.any_value_converts and not is_chat(observation) and not has_picture(observation):
         return [{"role": "user", "content": str(observation)}]
     messages = [] if observation is None else messages_in(observation)
+    if messages == [] and observation is not None:  # it can mean no messages, but also an empty hand
+        text = printed(function, OBSERVATION, observation, 'For no observation, return ""')
+        return [{"role": "user", "content": text}]
     if messages is None:
         return for_wire(function, [{"role": "user", "content": content_of(function, observation)}])
     check_roles(function, messages)
@@ -238,5 +242,6 @@ def call_for_wire(function: object, call: object) -> dict[str, object]:
     return {"id": field_of(call, "id") or "", "name": name, "arguments": arguments or {}}
 
 
-def field_of(value: object, name: str) -> object:
+def field_of(value: object, name: str) -> Any:
+    """Returns a key of a dict, or an attribute of an object such as OpenAI's tool call. It is None if there is none."""
     return value.get(name) if isinstance(value, Mapping) else getattr(value, name, None)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from ..boundary.forms import listed_text, shown, warn
+from ..boundary.messages import field_of
 from ..boundary.values import native, plain
 from .forms import listed_messages
 
@@ -168,11 +169,6 @@ def checked_parts(content: Any) -> list[NewPart]:
     raise BadMessage(
         f"has {content!r:.80} as its `content`, which must be a text, or a list of parts of the types text and image_url"
     )
-
-
-def field_of(holder: Any, name: str) -> Any:
-    """Returns a key of a dict, or an attribute of an object such as OpenAI's tool call. It is None if there is none."""
-    return holder.get(name) if isinstance(holder, Mapping) else getattr(holder, name, None)
 
 
 def id_of(call: object) -> str:

@@ -79,12 +79,13 @@ class Arguments:
         default = self.code.signature.defaults.get(name)
         lacking = [value is None and self.is_lacking(sample, name) for value, sample in zip(values, samples)]
         # In `bonus = bonus or [1] * n`, the default stands for the whole list, and a list of defaults is not what is meant.
-        may_mean_list = default is None or isinstance(default, (list, tuple))
-        if may_mean_list and any(lacking) and any(name in sample.get("absent", ()) for sample in samples):
-            warn(
-                f"{function} gets a list with {default!r:.80} for each completion in {name} if only other rows have that column. "
-                f"If the code expects such a list, remove the default. Otherwise make the default that of one completion, as in `{name}=1`"
-            )
+        if default is None or isinstance(default, (list, tuple)):
+            if any(lacking) and any(name in sample.get("absent", ()) for sample in samples):
+                warn(
+                    f"{function} gets a list with None for each completion in {name} if only other rows have that column. "
+                    f"If the code expects such a list, remove the default. Otherwise make the default that of one completion, as in `{name}=1`"
+                )
+            return values
         return [default if is_lacking else value for value, is_lacking in zip(values, lacking)]
 
     def is_lacking(self, sample: Sample, name: str) -> bool:

@@ -111,6 +111,7 @@ class Behaviors(TypedDict):
     sources_share_draws: NotRequired[bool]
     history_loses_opener: NotRequired[bool]
     null_replaces_default: NotRequired[bool]
+    notes_request_cut_evenly: NotRequired[bool]
 
 # env/python.columnAnswer, which Go reads.
 class ColumnAnswer(TypedDict):

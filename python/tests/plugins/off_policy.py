@@ -62,7 +62,9 @@ class Oracles:
         total = torch.zeros(())
         for row, at_start, now in zip(rows, recomputed, self.logprobs(weights, rows)):
             mask = torch.tensor(row["loss_mask"]).bool()
-            stored, advantages, shares = (torch.tensor(row[name])[mask] for name in ("logprobs", "advantages", "weights"))
+            stored, advantages, shares = (
+                torch.tensor(row[name])[mask] for name in ("logprobs", "advantages", "weights")
+            )
             old = stored if loss.stored_are_old else at_start[mask]
             ratio = (now[mask] - old).exp()
             gain = torch.minimum(ratio * advantages, ratio.clamp(1 - loss.clip, 1 + loss.clip) * advantages)

@@ -93,7 +93,9 @@ class Queue:
         with self.lock:
             for i, key in enumerate(keys):
                 self.tags[partition_id].setdefault(key, {}).update(tags[i] if tags else {})
-                self.fields[key].update({} if fields is None else {name: fields[name][i] for name in fields.sorted_keys})
+                self.fields[key].update(
+                    {} if fields is None else {name: fields[name][i] for name in fields.sorted_keys}
+                )
         counts = collections.Counter(name for key in keys for name in self.fields[key])
         of_all = [name for name, count in counts.items() if count == len(keys)]
         return KVBatchMeta(partition_id, keys, [self.tags[partition_id][key] for key in keys], of_all)

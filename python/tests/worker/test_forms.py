@@ -15,6 +15,7 @@ import types
 from unittest import mock
 
 from focus_worker.runtime.behaviors import NAMES
+from focus_worker.runtime.blame import JobError
 from focus_worker.runtime.calls import Unsupported
 from played import Played, sample
 
@@ -75,6 +76,7 @@ VALUES = {
     "message objects": [Said(Role.USER, BOARD)],
     "message object with blocks": Said("user", [{"type": "text", "text": BOARD}]),
     "message object with more": types.SimpleNamespace(role="user", content=BOARD, board=1),
+    "message with slots": dataclasses.make_dataclass("Slots", ["role", "content", "n"], slots=True)("user", BOARD, 1),
     "message of an object": [{"role": "user", "content": Board(BOARD)}],
 }
 GAME = """
@@ -110,9 +112,7 @@ PRINTED_NUMBERS = {
 }
 TEXTS = {name: value for name, value in VALUES.items() if isinstance(value, str)} | PRINTED_NUMBERS
 OBJECTS = each(BOARD, "blocks", "tool message", "message object", "message objects", "message object with blocks")
-OBSERVATIONS = (
-    TEXTS | OBJECTS | each(BOARD, "message", "messages", "tuple of messages") | each("", "none", "empty list")
-)
+OBSERVATIONS = TEXTS | OBJECTS | each(BOARD, "message", "messages", "tuple of messages") | {"none": ""}
 FLAGS = each(True, "true", "one", "one true") | each(False, "false", "zero", "one false")
 SCORES = each(0.5, "float", "fraction", "decimal", "one number", "scored record") | {
     "none": None,
@@ -137,14 +137,14 @@ def first_number(value):
 
 # Each entrance has the values of its list with what they mean, and the old conversion of the others.
 ENTRANCES = {
-    "first": (OBSERVATIONS, str),
+    "first": (OBSERVATIONS | {"empty list": ""}, str),
     "observation": (OBSERVATIONS, str),
     "result": (RESULTS, str),
     "done": (FLAGS, bool),
     "truncated": (FLAGS, bool),
     "first info": (INFOS, lambda _: False),
     "info": (INFOS, lambda _: False),
-    "fourth": (INFOS | each(False, "false", "one false"), lambda value: value is True or value == [True]),
+    "fourth": (INFOS | each(False, "false", "one false"), lambda _: False),
     "reward": (SCORES, float),
     "outcome": (SCORES, float),
     "score": (SCORES | {"explained number": 0.5}, first_number),
@@ -172,7 +172,7 @@ class Forms(Played):
         try:
             return self.read(entrance)
         except Exception as error:
-            if not isinstance(error, Unsupported) and type(error).__name__ != "NoScore":
+            if not isinstance(error, (JobError, Unsupported)) and type(error).__name__ != "NoScore":
                 raise
             self.warnings = str(error)
             return REFUSED
@@ -209,7 +209,7 @@ class Forms(Played):
         worked = {
             "score": ["text of a number", "bytes", "numbers"],
             "reward": ["text of a number"],
-            "done": ["none", "two", "text", "empty text", "empty list", "one text", "record"],
+            "done": ["none", "two", "text", "empty text", "empty list", "one text", "record", "flags by player"],
             "observation": [name for name in VALUES if name != "message of an object"],
             "result": list(VALUES.keys() - {"message of an object"}),
             "info": list(VALUES),
@@ -220,8 +220,9 @@ class Forms(Played):
 
     def test_a_flag_that_python_would_read_against_its_meaning_is_refused(self):
         self.load_for("done")
-        for name in ("text of a flag", "flags", "flags by player"):
+        for name in ("text of a flag", "flags"):
             self.assertIs(self.through("done", VALUES[name]), REFUSED, name)
+        self.assertIs(self.through("fourth", value=True), REFUSED)
 
     def test_a_resumed_run_keeps_the_old_conversions(self):
         self.load_for("done", legacy={name: name == "any_value_converts" for name in NAMES})
@@ -244,6 +245,20 @@ class Forms(Played):
         source += " def reset(self): pass\n def step(self, reply): return Step('', False, 1)"
         with self.assertRaisesRegex(Unsupported, "reads it by position"):
             self.play(source, "Game", {}, ["go"])
+
+    def test_a_fourth_value_that_is_named_truncated_ends_the_episode(self):
+        source = (
+            "import collections\nStep = collections.namedtuple('Step', 'text reward done truncated')\nclass Game:\n"
+        )
+        source += " envs = None\n def reset(self): self.envs = 0\n"
+        source += " def step(self, reply): return Step([] if reply else 'On.', 1, False, bool(reply))"
+        self.assertEqual((self.play(source, "Game", {}, ["", "end", ""])[0], self.warnings), (2, ""))
+
+    def test_a_warning_cuts_no_word_that_could_be_a_secret(self):
+        self.load_for("info")
+        for length in range(60, 130, 7):
+            self.through("info", f"{'x' * length} key-{'7' * 40} {'y' * 5000}")
+            self.assertIn(self.warnings.count("7"), (0, 40), length)
 
     def test_calls_in_the_first_messages_keep_their_names(self):
         function = {"name": "look", "arguments": '{"at": 1}'}

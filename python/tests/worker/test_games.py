@@ -41,6 +41,7 @@ class Gains(Holder):
 GRID = """
 class Grid:
     action_space = range(4)
+    def __init__(self): self.envs = None
     def reset(self): return "A grid."
     def step(self, action): return "Moved.", float(action in (1, "right")), True, {}
 class Hinted(Grid):

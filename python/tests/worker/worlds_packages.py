@@ -34,6 +34,11 @@ class Needy(DummyEnv):
     def __init__(self, topic): super().__init__(topic)
 class Requests(DummyEnv):
     async def step(self, action: ToolRequestMessage): return [Message(content=str(action.tool_calls))], 1, True, False
+class Texts(DummyEnv):
+    async def reset(self): return [Message(content="Go.")], {}
+    async def step(self, action: str) -> tuple[list, float, bool, bool]: return [Message(content="On.")], 1, False, True
+class Levels(DummyEnv):
+    async def reset(self, level): pass
 class Growing(DummyEnv):
     async def step(self, action):
         self.tools = self.tools[1:]
@@ -65,7 +70,11 @@ class Aviary(Played):
     def test_a_step_for_requests_gets_a_text_as_one(self):
         self.assertEqual(self.play(AVIARY, "Requests", {}, ["Hello."])[0], 1)
 
+    def test_a_step_for_texts_ends_when_it_is_truncated(self):
+        self.assertEqual((self.play(AVIARY, "Texts", {}, ["a", "b"])[0], self.warnings), (1, ""))
+
     def test_refusals(self):
-        for name, text in {"Kept": "the same environment", "Needy": "needs topic", "Growing": "have changed"}.items():
+        refusals = {"Kept": "the same environment", "Needy": "needs topic", "Growing": "have changed"}
+        for name, text in (refusals | {"Levels": "give level a default"}).items():
             with self.assertRaisesRegex(Unsupported, text):
                 self.play(AVIARY, name, {}, ["Hello."])

@@ -71,7 +71,7 @@ class FitTest(PluginTest):
             "VERL_MAIN": str(pathlib.Path(__file__).with_name("fit.py")),
         }
         home = self.dir / "home"
-        home.mkdir()
+        home.mkdir(exist_ok=True)
         guarded = ray_settings(home)
         environment = os.environ | guarded | RAY_TUNING | recipe | variables
         done = subprocess.run(

@@ -31,7 +31,9 @@ class Carried(NamedTuple):
     def packed(self) -> dict[str, object]:
         """Returns plain values for verl's queue. A list of floats would take eight times the memory of the bytes."""
         arrays = {"advantages": self.advantages, "weights": self.weights}
-        return self._asdict() | {name: one.astype(_STORED).tobytes() for name, one in arrays.items()} | {"format": FORMAT}
+        return (
+            self._asdict() | {name: one.astype(_STORED).tobytes() for name, one in arrays.items()} | {"format": FORMAT}
+        )
 
     @classmethod
     def unpacked(cls, stored: Mapping[str, Any]) -> Carried:

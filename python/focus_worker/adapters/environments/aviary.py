@@ -54,10 +54,18 @@ class Aviary(Environment):
         hints = options_of(hint_of(first.step, Signature.of(first.step).names[0]))
         self.takes_plain_messages = any(getattr(hint, "__name__", "") == "Message" for hint in hints)
         try:
+            if missing := Signature.of(first.reset).missing({}):
+                raise Unsupported(
+                    f"focus reads the tools from {self.kind.__name__}.reset before it has a row: give {missing[0]} a default"
+                )
             _, tools = await call.run(first.reset)
         finally:
             await call.run(first.close)
         self.relays = schemas_of(self.kind, tools)
+        if not tools and not any(hints):
+            self.guesses.add(
+                f"{self.kind.__name__}.step gets a ToolRequestMessage of aviary. Give its parameter that type hint, or `str` for a text"
+            )
 
     async def check_new(self, call: Call, first: object) -> None:
         """Refuses a data set that keeps its environments, because the rollouts of a group would play in one of them."""

@@ -105,6 +105,8 @@ class Gymnasium(WithTools):
         result = await call.run(state.step, text if keeps_blanks else text.strip())
         observation, reward, done, info = read_step(state.step, result)
         observation = with_suffix(self.kind, feedback_of(observation), info, self.guesses)
+        if done and isinstance(observation, list) and not observation and not Legacy.any_value_converts:
+            observation = None  # the model reads nothing after the end
         reward = self.running_score.reward_of(state, reward)
         answer: StepAnswer = {"messages": observation_for_wire(state.step, observation), "done": done}
         if answer["done"] and self.has_outcome:

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ...boundary.forms import as_flag, converted, only_item, refusal
+from ...boundary.forms import as_flag, converted, only_item, refusal, unclear_flag
 from ...boundary.messages import messages_in
 from ...boundary.pictures import has_picture
 from ...boundary.results import text_of
 from ...runtime.behaviors import Legacy
+from .base import packages_of
 
 FIVE_VALUES = "observation, reward, terminated, truncated, info"
 
@@ -39,11 +40,17 @@ def read_step(step: object, result: object) -> Step:
     truncated = only_item(info)
     if len(result) > 4 or not isinstance(truncated, bool):
         return Step(observation, reward, done, info_of(step, info))
-    # aviary's fourth value is `truncated`. In another class it could also say that the move was valid.
-    if truncated and not done:
-        advice = f"focus takes it for `truncated`, and ends the rollout. To be clear, return {FIVE_VALUES}"
-        converted(step, "its fourth value", info, advice)
+    # It can also say that the move was valid. Either guess would give one kind of game wrong rewards.
+    if truncated and not done and not names_truncated(step, result):
+        advice = f"If it ends the episode, return {FIVE_VALUES}. If not, put it into a dict"
+        raise unclear_flag(step, "its fourth value", info, advice)
     return Step(observation, reward, done or truncated, None)
+
+
+def names_truncated(step: object, result: tuple[object, ...]) -> bool:
+    """Says whether the fourth value is known to be `truncated`: by its name in a named tuple, or in a class of aviary."""
+    owner = type(getattr(step, "__self__", None))
+    return getattr(result, "_fields", ())[3:] == ("truncated",) or "aviary" in packages_of(owner)
 
 
 def read_reset(reset: object, result: object) -> tuple[object, object]:

@@ -37,9 +37,11 @@ def holds_game(value: object, depth: int = 3) -> bool:
 
 def has_own_steps(game: object) -> bool:
     """Says whether TextWorld has written the `step` of a game, and of each wrapper that its argument `wrappers` has added."""
-    fields = getattr(game, "__dict__", {})
+    if not is_own_step(getattr(game, "step", None)):
+        return False
+    fields = vars(game)
     inner = [fields.get("batch_env"), fields.get("_wrapped_env"), *fields.get("envs", ())]
-    return is_own_step(getattr(game, "step", None)) and all(has_own_steps(one) for one in inner if one is not None)
+    return all(has_own_steps(one) for one in inner if one is not None)
 
 
 def feedback_of(observation: object) -> object:
