@@ -119,7 +119,8 @@ func (s slowServer) begin(id string, fields ...string) <-chan string {
 
 func TestAnAbortReturnsTheTokensSoFar(t *testing.T) {
 	onSlowServers(t, func(t *testing.T, s slowServer) {
-		named, other, queued := s.begin("x"), s.begin("y"), s.begin("z")
+		named, other := s.begin("x"), s.begin("y")
+		queued := s.begin("z")
 		time.Sleep(2500 * time.Millisecond)
 		s.post("/abort_requests", `{"request_ids":["cmpl-z-0"]}`)
 		assert.JSONEq(t, `{"status":"aborted","aborted":2}`, s.post("/abort_requests", `{"request_ids":["cmpl-x-0","y"]}`))

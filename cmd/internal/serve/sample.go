@@ -51,7 +51,8 @@ func (s *Server) sampleSlowly(ctx context.Context, req Request) (Reply, error) {
 		}
 		if loads := s.weights.loads.Load(); loads != sampledAt && ctx.Err() == nil {
 			var err error
-			if ahead, err = s.sample(ctx, rest(req, out)); err != nil {
+			ahead, err = s.sample(ctx, rest(req, out))
+			if err != nil {
 				return Reply{}, err
 			}
 			if len(out.Tokens) == 0 {
