@@ -73,9 +73,11 @@ type Config struct {
 	Masks bool
 	// Pictures makes the model take pictures, on the routes of Generate and SGLang.
 	Pictures Pictures
+	// Speed above 0 gives the server the cache and the costs of an H100 that runs so many times as fast, in place of
+	// Latency.PerToken and Latency.PerPromptToken.
+	Speed float64
 
-	// Only [Main] sets these. speed above 0 gives a step the costs of a GPU that runs so many times as fast.
-	speed    float64
+	// Only [Main] sets these.
 	replicas int
 	fleet    *fleet
 }
@@ -119,6 +121,7 @@ func (c Config) Validate() error {
 	require(c.Slots >= 0 && c.Cache >= 0, "slots is %d and cache is %d; they must not be negative", c.Slots, c.Cache)
 	require(c.Generate == "" || c.Generate == generateIDs || c.Generate == generateNames, "generate is %q; it must be %q or %q", c.Generate, generateIDs, generateNames)
 	require(c.Experts.valid(), "experts is %+v; it needs 1 to 256 layers, 1 to 32 experts for a token, and at least as many but under 32768 in all", c.Experts)
+	require(c.Speed >= 0, "speed is %g; it must not be negative", c.Speed)
 	l := c.Latency
 	require(min(l.Fixed, l.PerToken, l.PerPromptToken, l.Jitter) >= 0, "latency %+v must not be negative", l)
 	for i, r := range c.Rules {

@@ -19,7 +19,7 @@ type fleet struct {
 // startFleet starts the first replica on addr, and the others on free ports of the same host.
 func startFleet(c Config, addr string) (*fleet, error) {
 	f := &fleet{batch: gpu.Batch{Model: c.gpuModel(), Engines: c.replicas}}
-	if c.speed > 0 {
+	if c.Speed > 0 {
 		c.fleet = f
 	}
 	f.started.Lock()

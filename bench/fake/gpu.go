@@ -17,8 +17,8 @@ const probeIDs = 200
 // gpuModel returns the engine of a server. Without a cache, there is none.
 func (c Config) gpuModel() gpu.Model {
 	m := gpu.Model{Slots: math.MaxInt, Step: c.Latency.PerToken.Seconds(), Prompt: c.Latency.PerPromptToken.Seconds(), Speed: 1}
-	if c.speed > 0 {
-		m = gpu.H100(c.speed)
+	if c.Speed > 0 {
+		m = gpu.H100(c.Speed)
 	}
 	m.Cache = cmp.Or(c.Cache, m.Cache)
 	m.Slots = cmp.Or(c.Slots, m.Slots)
@@ -56,6 +56,13 @@ func (s *Server) simulate(ctx context.Context, req *Request, reply *Reply, abort
 		s.stall(ctx)
 	case <-s.closed:
 		s.stall(ctx)
+	}
+}
+
+// ResetCache empties the KV cache, as an update of the weights does. It aborts the requests that use the cache.
+func (s *Server) ResetCache() {
+	if s.gpu != nil {
+		s.gpu.Flush()
 	}
 }
 

@@ -63,7 +63,7 @@ func parseArgs(ctx context.Context, args []string, stdout, stderr io.Writer) (c 
 	fs.IntVar(&c.Slots, "slots", 0, "completions that run at once, while others wait; 0 means no limit")
 	fs.BoolVar(&c.Interruptible, "interruptible", false, "let the abort routes end a reply with its ids so far")
 	fs.IntVar(&c.Cache, "cache", 0, "size of the KV cache in ids, with which completions run in batches; 0 means none, or 350,000 with --gpu")
-	fs.Float64Var(&c.speed, "gpu", 0, "take the time of vLLM with an 8B model on an H100, divided by this `speed`; GET /batch then gives the time of all prompts over 200 ids, and its bound")
+	fs.Float64Var(&c.Speed, "gpu", 0, "take the time of vLLM with an 8B model on an H100, divided by this `speed`; GET /batch then gives the time of all prompts over 200 ids, and its bound")
 	fs.IntVar(&c.replicas, "replicas", 1, "number of servers; each prints its URL")
 	fs.StringVar(&c.Generate, "generate", "", "also answer /inference/v1/generate: ids (as vLLM 0.32) or names (as older releases)")
 	fs.BoolVar(&c.SGLang, "sglang", false, "answer /generate, and be taken for SGLang")
@@ -85,10 +85,10 @@ func parseArgs(ctx context.Context, args []string, stdout, stderr io.Writer) (c 
 	if fs.NArg() > 0 {
 		return c, addr, fmt.Errorf("fake server: unexpected argument %q", fs.Arg(0))
 	}
-	if c.replicas < 1 || c.replicas > 1024 || !(c.speed == 0 || c.speed >= 0.001 && c.speed <= 1e6) {
-		return c, addr, fmt.Errorf("fake server: replicas is %d and gpu is %g; they must be in [1, 1024] and [0.001, 1000000]", c.replicas, c.speed)
+	if c.replicas < 1 || c.replicas > 1024 || !(c.Speed == 0 || c.Speed >= 0.001 && c.Speed <= 1e6) {
+		return c, addr, fmt.Errorf("fake server: replicas is %d and gpu is %g; they must be in [1, 1024] and [0.001, 1000000]", c.replicas, c.Speed)
 	}
-	if c.speed > 0 && (c.Latency.PerToken != 0 || c.Latency.PerPromptToken != 0) {
+	if c.Speed > 0 && (c.Latency.PerToken != 0 || c.Latency.PerPromptToken != 0) {
 		return c, addr, errors.New("fake server: --gpu has its own costs; leave out --per-token and --per-prompt-token")
 	}
 	c.Overflow = Overflow(*overflow)

@@ -1,6 +1,7 @@
 package gpu
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -10,13 +11,23 @@ import (
 type Engine struct {
 	mu        sync.Mutex
 	scheduler *Scheduler
-	// due is the end of the present step. timer is nil while there is no request.
-	due   time.Time
+	// due is the end of the present step.
+	due time.Time
+	// timer fires when a request can end at the earliest. Until then, only a call of the engine takes the steps that are due.
 	timer *time.Timer
 }
 
 // New returns an idle engine with an empty cache.
-func New(m Model) *Engine { return &Engine{scheduler: NewScheduler(m)} }
+func New(m Model) *Engine {
+	e := &Engine{scheduler: NewScheduler(m)}
+	e.timer = time.AfterFunc(math.MaxInt64, func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.catchUp()
+	})
+	e.timer.Stop()
+	return e
+}
 
 // Submit queues a request, whose prompt and reply must not be empty. Call End for it.
 func (e *Engine) Submit(prompt, reply []int32) *Request {
@@ -27,10 +38,9 @@ func (e *Engine) Submit(prompt, reply []int32) *Request {
 	r.Ended = func() { close(r.Done) }
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.catchUp()
 	e.scheduler.Add(r, time.Now())
-	if e.timer == nil {
-		e.catchUp()
-	}
+	e.catchUp()
 	return r
 }
 
@@ -38,11 +48,12 @@ func (e *Engine) Submit(prompt, reply []int32) *Request {
 func (e *Engine) End(r *Request) (cached, sampled int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.catchUp()
 	if r.length < r.total {
 		e.scheduler.abort(r)
-		if e.scheduler.Idle() && e.timer != nil && e.timer.Stop() {
-			e.timer = nil
-		}
+	}
+	if e.scheduler.Idle() {
+		e.timer.Stop()
 	}
 	return r.Result()
 }
@@ -51,20 +62,25 @@ func (e *Engine) End(r *Request) (cached, sampled int) {
 func (e *Engine) Load() Load {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.catchUp()
 	return e.scheduler.Load()
 }
 
-// catchUp takes the steps until now, and sets the timer for the end of the last one.
+// Flush ends all requests early and empties the cache.
+func (e *Engine) Flush() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.catchUp()
+	e.scheduler.Flush()
+	e.timer.Stop()
+}
+
+// catchUp takes the steps until now, and sets the timer.
 func (e *Engine) catchUp() {
 	s := e.scheduler
-	e.timer = nil
 	for now := time.Now(); !s.Idle(); {
 		if e.due.After(now) && len(s.running) > 0 {
-			e.timer = time.AfterFunc(time.Until(e.due), func() {
-				e.mu.Lock()
-				defer e.mu.Unlock()
-				e.catchUp()
-			})
+			e.timer.Reset(time.Until(e.due) + e.leastTimeAfterStep())
 			return
 		}
 		s.EndStep()
@@ -76,4 +92,17 @@ func (e *Engine) catchUp() {
 			e.due = e.due.Add(time.Duration(cost/s.model.Speed*1e9 + 0.5))
 		}
 	}
+}
+
+// leastTimeAfterStep returns a time after the present step before which no request can end.
+func (e *Engine) leastTimeAfterStep() time.Duration {
+	s := e.scheduler
+	left := math.MaxInt
+	for _, list := range [][]*Request{s.running, s.waiting} {
+		for _, r := range list {
+			left = min(left, r.total-r.length)
+		}
+	}
+	steps := (left - 1) / (1 + s.model.Drafts)
+	return time.Duration(float64(steps) * s.model.Step / s.model.Speed * 1e9)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // text returns n ids that only a text of the same kind begins with.
@@ -137,4 +138,24 @@ func TestDraftsSaveStepsAndCostTime(t *testing.T) {
 		s.EndStep()
 	}
 	assert.InDelta(t, 40*(1.5*(10+2)+2*2), cost, 1e-9)
+}
+
+func TestAFlushEndsTheRequestsAndEmptiesTheCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := New(Model{Cache: 1024, Slots: 1, Step: 1, Speed: 1})
+		prompt := make([]int32, 4*Block+1)
+		first := e.Submit(prompt, make([]int32, 10))
+		time.Sleep(3500 * time.Millisecond)
+		e.Flush()
+		<-first.Done
+		_, sampled := e.End(first)
+		require.Equal(t, 3, sampled)
+		for _, want := range []int{0, 4 * Block} {
+			r := e.Submit(prompt, make([]int32, 1))
+			<-r.Done
+			cached, _ := e.End(r)
+			require.Equal(t, want, cached)
+		}
+		require.Zero(t, e.Load().Usage)
+	})
 }

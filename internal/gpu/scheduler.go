@@ -45,6 +45,9 @@ func (s *Scheduler) Load() Load {
 // Flush ends all requests early and empties the caches, as an update of the weights does.
 func (s *Scheduler) Flush() {
 	aborted := slices.Concat(s.running, s.waiting)
+	for _, r := range aborted {
+		s.release(r)
+	}
 	counters := s.counters
 	*s = *NewScheduler(s.model)
 	s.counters = counters

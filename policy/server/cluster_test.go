@@ -125,3 +125,9 @@ func steady() fake.Config { return fake.Config{Latency: fake.Latency{Fixed: time
 
 // ofPlay matches the requests of play and not those of a probe.
 func ofPlay(r *fake.Request) bool { return len(r.Prompt) == 2 }
+
+// newOver is [New] with a transport.
+func newOver(transport http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, error) {
+	cfg.Transport = transport
+	return New(cfg, chat)
+}

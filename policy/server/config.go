@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"focus/policy/internal/dialect"
@@ -34,6 +35,8 @@ type Config struct {
 	Folder string `yaml:"-"`
 	// Notice gets a line about each long download, and each warning that comes after the start. Default: nobody does.
 	Notice io.Writer `yaml:"-"`
+	// Transport carries the requests, for example to servers in the same process. Default: the network.
+	Transport http.RoundTripper `yaml:"-"`
 	// Render says how messages become token ids: template, tokens, history.
 	Render render.Options `yaml:",inline"`
 	// APIKeyEnv is the environment variable that has the server's key. Default:

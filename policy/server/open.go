@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 
 	"focus/internal/backoff"
@@ -45,10 +44,7 @@ func (p *Policy) allowPictures() {
 }
 
 // New is [Open] with a Chat that is already loaded; cfg.Tokenizer is only its name.
-func New(cfg Config, chat *render.Chat) (*Policy, error) { return newOver(nil, cfg, chat) }
-
-// newOver is [New] with a transport for its requests. With nil, they go over the real network.
-func newOver(transport http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, error) {
+func New(cfg Config, chat *render.Chat) (*Policy, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -63,6 +59,7 @@ func newOver(transport http.RoundTripper, cfg Config, chat *render.Chat) (*Polic
 	p := &Policy{Chat: chat, startWarnings: new(notice.Channel)}
 	files := openFiles()
 	maxOpen := openRequestLimit(cfg.Connections, files, p.startWarnings)
+	transport := cfg.Transport
 	if transport == nil {
 		transport = newTransport(cfg, maxOpen, files)
 	}
