@@ -1,6 +1,7 @@
 """Runs the objects of all jobs of this process, in a thread that waits for a job.
 
-They run at no other time, so they never meet the trainer's own code. The main thread comes first, because only it can set signals.
+They run at no other time, so they meet the trainer's own code only during a call across updates; see `_across`.
+The main thread comes first, because only it can set signals.
 Once an `AsyncJob` has a coroutine to run, its connection moves into the caller's loop; see `_shared_loop`.
 """
 

@@ -11,7 +11,7 @@ from typing import Any, ParamSpec, Self, TypeVar
 
 from . import _caller
 from ._across import ObjectTask
-from ._wire import Hangup, hangup
+from ._wire import Hangup, JobError, hangup
 from .batch import Batch
 from .job import Job, _pausing
 
@@ -34,6 +34,7 @@ class AsyncJob:
     def __init__(self, job: Job) -> None:
         self.job = job
         self._object_task: ObjectTask | None = None
+        self._pausing_task: asyncio.Task[Any] | None = None  # the task that is inside `paused`
         self.play, self.evaluate = self._awaited(job.play), self._awaited(job.evaluate)
         self.update_weights, self.describe, self.close = (
             self._awaited(job.update_weights),
@@ -67,11 +68,14 @@ class AsyncJob:
     async def paused(self, version: int | str | None = None) -> AsyncIterator[None]:
         """Pauses as `Job.paused` does, with the same `version`. Use it with `async with`."""
         await self._awaited(self.job.pause)()
-        before, failed = _pausing.set(self.job), True
+        before = _pausing.set(self.job)
+        failed = version is not None  # without a version the block moves no weights, so its error leaves them known
+        self._pausing_task = asyncio.current_task()
         try:
             yield
             failed = False
         finally:
+            self._pausing_task = None
             _pausing.reset(before)
             await asyncio.shield(self._awaited(self.job.resume)(version, failed=failed))
 
@@ -94,6 +98,9 @@ class AsyncJob:
         return await _caller.wait_in_loop(start, self.job._link)
 
     async def _wait_across_updates(self, start: Callable[[], Future[T]]) -> T:
+        # The call would wait for the end of the pause, which this task would then never reach.
+        if asyncio.current_task() is self._pausing_task:
+            raise JobError("nothing is generated inside `paused`: ask after it, or in another task")
         if not self.job._link:
             return await asyncio.wrap_future(start())
         if not self._object_task or not self._object_task.takes_calls():

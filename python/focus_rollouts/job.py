@@ -259,6 +259,12 @@ class Job:
         batch = self._play(_across.PLAY_GROUP, [row], source, None)
         return batch, batch._figures
 
+    def _check_rows(self, rows: Rows, source: str) -> None:
+        """Checks rows, and plays none. The first rows of a source decide whether it has tools."""
+        with self._rows(rows) as given:
+            body: _messages.PlayRequest = {**given, "source": source}
+            self._json("POST /v1/play/check", body)
+
     def _record_step(self, trained: Sequence[str], dropped: Sequence[str], version: int) -> dict[str, float]:
         """Records the figures of the trained and the stale groups as one step, and returns its metrics.
 
@@ -337,7 +343,8 @@ class Job:
         version: The name of the weights that the servers have at the end of the block. None says that the weights stay the same.
         """
         self.pause()
-        before, failed = _pausing.set(self), True
+        before = _pausing.set(self)
+        failed = version is not None  # without a version the block moves no weights, so its error leaves them known
         self._pausing_thread = threading.get_ident()
         try:
             yield
@@ -355,7 +362,7 @@ class Job:
         """Ends a pause.
 
         version: The name of the weights that the servers now have. None says that the weights are the same as before.
-        failed: Says that moving the weights failed. The job then generates nothing until another move has succeeded.
+        failed: Says that moving the weights failed. The job then generates nothing until another move has succeeded, or until it has loaded its last folder of weights again.
         """
         body: _messages.ResumeRequest = {"version": "" if version is None else str(version), "failed": failed}
         self._json("POST /v1/resume", body)

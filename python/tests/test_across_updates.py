@@ -100,6 +100,8 @@ class AcrossUpdatesTest(unittest.TestCase):
                 self.assertEqual(len(job.job._link.awaited_in), 1)
                 async with job.paused(version=1):
                     late = asyncio.create_task(job.play([row(0)], across_updates=True))
+                    with self.assertRaisesRegex(JobError, "inside `paused`"):
+                        await job.play([row(0)], across_updates=True)
                     calls.pop().cancel()
                     await asyncio.sleep(0)
                 updated.set()

@@ -1,17 +1,21 @@
 """Plays the tasks of an asynchronous trainer, each in a call that pauses and updates do not wait for.
 
-Each token gets the version of the weights that sampled it, if the plug-in keeps two rules:
+Each token gets the version of the weights that sampled it, if the plug-in keeps the first two of these rules:
 
 1. It calls `hold` before the trainer touches its servers. A request that waited in a paused server would get the
    version from before that pause.
 2. It calls `release` only when all servers have the weights, and takes the version from the trainer's step. After an
    error it does not call it, so no token comes from half of an update.
+3. It calls `check` whenever the trainer waits for groups. After an error no more come, and the open ones stay open in
+   the trainer's queue, so that a restart begins them again.
 
 The trainer decides which group is too stale.
 """
 
 from __future__ import annotations
 
+import functools
+import math
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -56,14 +60,14 @@ class Stream:
         self._keys: Mapping[str, object] = {}
         self._job: Job | None = None
         self._version = 0
-        # While a thread holds this lock, no group reaches the trainer.
-        self.delivering = threading.Lock()
-        # The lock below guards the rest.
+        self._checked_sources: set[str] = set()
+        # This lock guards the fields below.
         self._lock = threading.Lock()
-        self._threads: set[threading.Thread] = set()
-        self._closed = False
+        self._submitted = 0
+        self._threads: dict[int, threading.Thread] = {}  # by their numbers, the oldest first
         self._error: BaseException | None = None
         self._unscored = 0  # the groups in a row that had no reward
+        self._submitted_before_unscored = 0  # the value of `_submitted` when the first of them ended
         self._failed: list[str] = []  # the figures of such groups since the last step
 
     def release(self, version: int) -> None:
@@ -97,19 +101,27 @@ class Stream:
                 interrupt()
             pause.result()
 
-    def submit(self, task: Task, deliver: Callable[[Group], bool], fail: Callable[[], object]) -> None:
-        """Begins to play a task, and returns at once. It raises the first error of any earlier task.
+    def submit(self, tasks: Sequence[Task], deliver: Callable[[int, Group], bool]) -> None:
+        """Begins to play tasks, and does not wait for them. The first tasks of a source must not come during a `hold`.
 
-        deliver: gives the group to the trainer, and says whether it had a reward. It runs under `delivering`.
-        fail: tells the trainer after an error that this group will not come, or it would wait forever.
+        deliver: gives the group of the task with an index to the trainer, and says whether it had a reward. Many
+        threads call it.
         """
         self.check()
-        (source,) = self._player.sources_of([task])
-        # A pool of threads would be a hidden limit of the open groups.
-        thread = threading.Thread(target=self._play, args=(task, source, deliver, fail), daemon=True)
-        with self._lock:
-            self._threads.add(thread)
-        thread.start()
+        assert self._job
+        sources = self._player.sources_of(tasks)
+        for name in sorted(set(sources) - self._checked_sources):
+            self._job._check_rows([task for task, source in zip(tasks, sources) if source == name], name)
+            self._checked_sources.add(name)
+        for index, (task, source) in enumerate(zip(tasks, sources)):
+            with self._lock:
+                self._submitted += 1
+                arguments = (self._submitted, task, source, functools.partial(deliver, index))
+                # A pool of threads would be a hidden limit of the open groups.
+                thread = self._threads[self._submitted] = threading.Thread(
+                    target=self._play, args=arguments, daemon=True
+                )
+                thread.start()
 
     def check(self) -> None:
         """Raises the first error of any task."""
@@ -129,43 +141,40 @@ class Stream:
         return {f"focus/{name}": value for name, value in metrics.items()}
 
     def close(self) -> None:
-        """Ends the jobs. The open groups reach the trainer neither as results nor as failures, so a restart repeats them."""
-        with self.delivering:
-            self._closed = True
+        """Ends the jobs. The open groups do not reach the trainer, so a restart repeats them."""
         self._player.close()
         with self._lock:
-            threads = list(self._threads)
+            threads = list(self._threads.values())
         for thread in threads:
             thread.join()
 
-    def _play(self, task: Task, source: str, deliver: Callable[[Group], bool], fail: Callable[[], object]) -> None:
+    def _play(self, number: int, task: Task, source: str, deliver: Callable[[Group], bool]) -> None:
         assert self._job
         try:
             batch, figures = self._job._play_group(task, source)
             (rows,) = batch._viewed()
             group = Group(rows, versions_of(rows) or (self._version, self._version), figures)
-            with self.delivering:
-                if not self._closed:
-                    self._count(group, is_scored=deliver(group))
+            self._count(number, group, is_scored=deliver(group))
         except BaseException as error:  # noqa: BLE001 (`check` raises it in the trainer's thread)
-            with self.delivering:
-                if not self._closed:
-                    self._error = self._error or error
-                    fail()
+            self._error = self._error or error
         finally:
             with self._lock:
-                self._threads.discard(threading.current_thread())
+                self._threads.pop(number, None)
 
-    def _count(self, group: Group, *, is_scored: bool) -> None:
+    def _count(self, number: int, group: Group, *, is_scored: bool) -> None:
+        """Raises if the job seems to score nothing."""
         with self._lock:
             if is_scored:
                 self._unscored = 0
                 return
+            if not self._unscored:
+                self._submitted_before_unscored = self._submitted
             self._unscored += 1
             self._failed.append(group.figures)
-            if self._unscored >= MAX_UNSCORED:
-                text = f"{MAX_UNSCORED} groups in a row have no reward: `focus inspect` on the run says why"
-                self._error = self._error or JobError(text)
+            # Groups that fail end first, so those that were open at the first failure must have had their chance.
+            oldest_open = next((other for other in self._threads if other != number), math.inf)
+            if self._unscored >= MAX_UNSCORED and oldest_open > self._submitted_before_unscored:
+                raise JobError(f"{self._unscored} groups in a row have no reward: `focus inspect` on the run says why")
 
 
 def versions_of(rows: Iterable[Row]) -> tuple[int, int] | None:

@@ -31,6 +31,7 @@ with _releases.checked(_releases.VERL):
 
 from .. import _pictures, _pixels, _teacher
 from ..credit import CreditWarning
+from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._metrics import Means, handing_over
 from ._player import Player
@@ -58,6 +59,7 @@ from ._verl.settings import (
 if TYPE_CHECKING:
     from omegaconf import DictConfig
 
+_Groups = Sequence[tuple[dict[str, Any], list[list[Sample]]]]  # each prompt, with the sequences of its rollouts
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
 
 # `_advantages` has the job's advantages of the current step, by the key of each training sequence. verl passes an
@@ -126,6 +128,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             self._player.warn("staleness-uncorrected", text, CreditWarning)
         self._reads_logprobs = reads_logprobs(settings)
         self._asynchronous: Asynchronous | None = None  # `_training` sets it for an asynchronous trainer.
+        self._row_with_arrays: list[Row] = []
+        self._calls_of_workers = itertools.count()
         self._updates = _updates.Updates(file)
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
@@ -148,9 +152,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             },
         )
         if self._asynchronous and partition == "train":
-            for prompt in columns:
-                fail = functools.partial(_set_status, partition, {prompt["uid"]: "failure"})
-                self._asynchronous.stream.submit(_task(prompt), functools.partial(self._deliver, prompt), fail)
+            self._asynchronous.stream.submit(list(map(_task, columns)), functools.partial(self._deliver, columns))
             return
         step = int(columns[0]["global_steps"])
         version = step if partition == "val" else step - 1  # validation comes after the update of its step
@@ -165,7 +167,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             if partition == "train":
                 played = [self._as_verl_scores(group) for group in played]
             played = [[completed(rows, groups) for rows in group] for group in played]
-            self._put(partition, (version, version), list(zip(columns, played, strict=True)))
+            ended = list(zip(columns, played, strict=True))
+            self._put(partition, (version, version), ended)
+            _mark_ended(partition, ended)
         self._metrics[partition].add(metrics, len(groups))
 
     @contextlib.contextmanager
@@ -183,10 +187,16 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             stream.release(trainer.global_steps)
             yield
 
-    def _deliver(self, prompt: dict[str, Any], group: Group) -> bool:
+    def _deliver(self, prompts: Sequence[dict[str, Any]], index: int, group: Group) -> bool:
         """Puts a group of an asynchronous trainer into the queue, and says whether it has a reward."""
-        rollouts = [completed(rows, [group.rows]) for rows in self._as_verl_scores(scored(group.rows))]
-        self._put("train", group.versions, [(prompt, rollouts)], group.figures)
+        assert self._asynchronous
+        # All sequences of a batch need the same arrays, also those of a group that has only blank ones.
+        self._row_with_arrays = [row for row in group.rows if row.get("arrays")][:1] or self._row_with_arrays
+        rollouts = [completed(rows, [self._row_with_arrays]) for rows in self._as_verl_scores(scored(group.rows))]
+        groups = [(prompts[index], rollouts)]
+        self._put("train", group.versions, groups, group.figures)
+        with self._asynchronous.saving:
+            _mark_ended("train", groups)
         return bool(rollouts)
 
     def _begin_step(self, step: int) -> None:
@@ -289,15 +299,15 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self,
         partition: str,
         versions: tuple[int, int],
-        groups: list[tuple[dict[str, Any], list[list[Sample]]]],
+        groups: _Groups,
         figures: str = "",
     ) -> None:
-        """Puts the sequences of groups into the queue, and only then marks the groups as finished.
+        """Puts the sequences of groups into the queue.
 
         figures: those of the only group, under an asynchronous trainer. A later process may train that group, so all
         that its update needs then travels in the queue.
         """
-        workers, calls, added = itertools.cycle(self.agent_loop_workers), [], {}
+        workers, calls, added = self.agent_loop_workers, [], {}
         top_k = self._player.file.teacher_top_k if partition == "train" else None
         for prompt, group in groups:
             for session, rows in enumerate(group):
@@ -311,10 +321,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                     output.extra_fields[SEQUENCE] = Carried.of(sample).packed()
                 if figures and session == 0:
                     outputs[0].extra_fields[FIGURES] = figures
+                worker = workers[next(self._calls_of_workers) % len(workers)]
                 calls.append(
-                    next(workers)._agent_loop_postprocess.remote(
-                        outputs, partition == "val", session_id=session, **prompt
-                    )
+                    worker._agent_loop_postprocess.remote(outputs, partition == "val", session_id=session, **prompt)
                 )
                 added.update({f"{prompt['uid']}_{session}_{i}": sample for i, sample in enumerate(rows)})
         ray.get(calls)
@@ -326,7 +335,6 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                 partition_id=partition,
                 fields=list_of_dict_to_tensordict([{"uid": key} for key in added]),
             )
-        _set_status(partition, {prompt["uid"]: "finished" if group else "failure" for prompt, group in groups})
 
 
 _hooks.install(PPOTrainer, FocusManager)
@@ -338,8 +346,10 @@ def _task(prompt: Mapping[str, Any]) -> dict[str, object]:
     return own | {"prompt": task_prompt("verl", prompt["raw_prompt"])}
 
 
-def _set_status(partition: str, by_uid: Mapping[str, str]) -> None:
-    tq.kv_batch_put(keys=list(by_uid), partition_id=partition, tags=[{"status": one} for one in by_uid.values()])
+def _mark_ended(partition: str, groups: _Groups) -> None:
+    """Lets verl take groups. Call it only when their sequences are in the queue."""
+    tags = [{"status": "finished" if group else "failure"} for _, group in groups]
+    tq.kv_batch_put(keys=[prompt["uid"] for prompt, _ in groups], partition_id=partition, tags=tags)
 
 
 def _output(sample: Sample, versions: tuple[int, int], top_k: int | None, **more: Any) -> AgentLoopOutput:

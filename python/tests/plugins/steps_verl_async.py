@@ -227,6 +227,8 @@ class AsynchronousTest(Training):
             self.assertRaisesRegex(JobError, "the disk is full"),
         ):
             self.train(Scene(COLOCATED))
+        states = {tag["status"] for tag in self.queue.kv_list()["train"].values()}
+        self.assertEqual(states, {"pending"}, "a restart begins only these again")
 
     if os.environ.get("FOCUS_ALL_CASES"):
 

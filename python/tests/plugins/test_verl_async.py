@@ -4,7 +4,7 @@ import threading
 import warnings
 from unittest import mock
 
-from focus_rollouts import JobError
+from focus_rollouts import Job, JobError
 from focus_rollouts.plugins import _releases, _stream
 from plugged import BROKEN, FOLDS, TASKS
 from test_verl_plugin import Carried, VerlTrainerTest
@@ -46,11 +46,9 @@ class StreamTest(VerlTrainerTest):
         stream.release(5)
 
         def play(task, is_scored):
-            count = len(groups)
-            stream.submit(task, lambda group: groups.append(group) or is_scored, self.fail)
-            wait_until("the group has ended", lambda: len(groups) > count)
-            with stream.delivering:
-                stream.check()
+            stream.submit([task], lambda _, group: groups.append(group) or is_scored)
+            wait_until("the group has ended", lambda: not stream._threads)
+            stream.check()
 
         with mock.patch.object(_stream, "MAX_UNSCORED", 2):
             for task, is_scored in (BROKEN, False), (TASKS[0], True), (BROKEN, False):
@@ -61,11 +59,42 @@ class StreamTest(VerlTrainerTest):
         metrics = stream.step_metrics([groups[1].figures], [], 5)
         self.assertEqual(metrics["focus/groups"], 4, "the step has the failed groups too")
 
+    def test_groups_that_fail_at_once_do_not_outvote_a_slow_one(self):
+        stream, may_end = self.stream(), threading.Event()
+        stream.release(0)
+        with mock.patch.object(_stream, "MAX_UNSCORED", 2):
+            stream.submit(TASKS, lambda index, _: index == 0 and may_end.wait())
+            wait_until("all others have failed", lambda: len(stream._threads) == 1)
+        may_end.set()
+        stream.check()
+
+    def test_the_whole_first_batch_decides_whether_a_column_exists(self):
+        (self.dir / "reward.py").write_text("def score(response, bonus): return bonus or 0")
+        stream, groups = self.stream(), []
+        stream.release(0)
+        play = Job._play_group
+        without = threading.Event()
+
+        def row_without_it_first(job, task, source):
+            if "bonus" in task:
+                without.wait()
+            try:
+                return play(job, task, source)
+            finally:
+                without.set()
+
+        with mock.patch.object(Job, "_play_group", row_without_it_first):
+            stream.submit([TASKS[0], TASKS[1] | {"bonus": 1}], lambda _, group: groups.append(group) or True)
+            wait_until("the groups have ended", lambda: not stream._threads)
+        stream.check()
+        self.assertEqual([group.rows[0]["reward"] for group in groups], [0, 1])
+
     def test_open_groups_reach_no_queue_after_the_end(self):
         stream, told = self.stream(), threading.Event()
         stream.release(0)
+        stream.submit(TASKS[:1], lambda *_: True)
         stream.hold(lambda: None)
-        stream.submit(TASKS[0], lambda _: told.set(), told.set)
+        stream.submit(TASKS[:1], lambda *_: told.set())
         stream.close()
         self.assertFalse(told.is_set())
 

@@ -124,6 +124,9 @@ func (s Server) Handler() http.Handler {
 	route(m, "POST /v1/play/group", func(ctx context.Context, r playRequest) (any, error) {
 		return job.PlayGroup(ctx, r.Source, r.Rows, r.Call)
 	})
+	route(m, "POST /v1/play/check", func(ctx context.Context, r playRequest) (any, error) {
+		return struct{}{}, job.CheckRows(ctx, r.Source, r.Rows, r.Call)
+	})
 	route(m, "POST /v1/steps", func(ctx context.Context, r training.Trained) (any, error) {
 		metrics, err := job.RecordStep(ctx, r)
 		return stepReply{Metrics: metrics}, err

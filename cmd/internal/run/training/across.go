@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -21,6 +22,18 @@ func (s *Session) PlayAcrossUpdates(ctx context.Context, source string, rows []j
 		return nil, err
 	}
 	return s.deliver(groups, began)
+}
+
+// CheckRows refuses rows as [Session.Play] would, and plays none. The first rows of a source decide whether it has
+// tools, and whether a reward finds its columns. So a trainer that plays one row at a time first shows its whole batch.
+func (s *Session) CheckRows(ctx context.Context, source string, rows []json.RawMessage, number uint) error {
+	if err := checkRowCount(rows); err != nil {
+		return err
+	}
+	return s.WithPolicy(ctx, func(policy.Policy) error {
+		_, err := s.tasksOf(ctx, source, rows, number)
+		return err
+	})
 }
 
 func (s *Session) groupsAcrossUpdates(ctx context.Context, source string, rows []json.RawMessage, number uint) ([]*group, error) {

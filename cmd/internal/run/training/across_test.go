@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/rollout"
 )
 
 // rowsOf returns one row for each number. Different numbers give different tasks.
@@ -83,11 +84,13 @@ func TestAnUpdateDoesNotWaitForGroupsAcrossUpdates(t *testing.T) {
 }
 
 func TestWhatEndsGroupsAcrossUpdates(t *testing.T) {
-	failedPause := func(t *testing.T, s *Session, _ *model) {
-		require.NoError(t, s.Pause(t.Context()))
-		waiting := openCall(t.Context(), s, 100)
-		require.NoError(t, s.Resume(Moved{Version: "1", Failed: true}))
-		require.ErrorIs(t, (<-waiting).err, errUnknown)
+	failedPause := func(version rollout.PolicyVersion) func(*testing.T, *Session, *model) {
+		return func(t *testing.T, s *Session, _ *model) {
+			require.NoError(t, s.Pause(t.Context()))
+			waiting := openCall(t.Context(), s, 100)
+			require.NoError(t, s.Resume(Moved{Version: version, Failed: true}))
+			require.ErrorIs(t, (<-waiting).err, errUnknown)
+		}
 	}
 	failedUpdate := func(t *testing.T, s *Session, m *model) {
 		m.failure = errors.New("half of the weights")
@@ -102,7 +105,10 @@ func TestWhatEndsGroupsAcrossUpdates(t *testing.T) {
 	for name, c := range map[string]struct {
 		event func(*testing.T, *Session, *model)
 		want  error
-	}{"a failed pause": {failedPause, errUnknown}, "a failed update": {failedUpdate, errUnknown}, "a rollback": {rollback, errRolledBack}} {
+	}{
+		"a failed pause": {failedPause("1"), errUnknown}, "a failed pause without a version": {failedPause(""), errUnknown},
+		"a failed update": {failedUpdate, errUnknown}, "a rollback": {rollback, errRolledBack},
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newModel()

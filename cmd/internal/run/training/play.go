@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"time"
 
+	"focus/internal/backoff"
+	"focus/internal/blame"
 	"focus/policy"
+	"focus/rollout"
 )
 
 // call is a call that plays the trainer's own rows. Its context ends when it is over.
@@ -76,9 +79,7 @@ func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessag
 
 // playRows returns a finished group for each row of an open call.
 func (s *Session) playRows(ctx context.Context, c *call, source string, rows []json.RawMessage, number uint) ([]*group, error) {
-	s.reading.Lock()
-	tasks, err := s.run.TasksOf(ctx, source, rows, number)
-	s.reading.Unlock()
+	tasks, err := s.tasksOf(ctx, source, rows, number)
 	if err != nil {
 		return nil, err
 	}
@@ -100,6 +101,25 @@ func (s *Session) playRows(ctx context.Context, c *call, source string, rows []j
 		return nil, context.Cause(c.ctx)
 	}
 	return groups, nil
+}
+
+// maxShortages is how often the check of some rows may find the host without room for a sandbox.
+const maxShortages = 30
+
+// tasksOf reads and checks rows of the trainer. A check can need a sandbox while the open groups hold all of them.
+func (s *Session) tasksOf(ctx context.Context, source string, rows []json.RawMessage, number uint) ([]rollout.Task, error) {
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	pauses := backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time.Second}
+	for try := 0; ; try++ {
+		tasks, err := s.run.TasksOf(ctx, source, rows, number)
+		if !blame.IsShortage(err) || try == maxShortages {
+			return tasks, err
+		}
+		if err := pauses.Wait(ctx, try, 0); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // deliver makes a batch of the finished groups of a call, and records it as a step.

@@ -293,14 +293,14 @@ func (s *Session) Resume(m Moved) error {
 	defer w.resume() // requests go on only after the weights have their new name
 	setVersion := s.run.Model.Can.SetVersion
 	switch {
-	case m.Version == "":
-		// The trainer has paused for another reason than new weights, so no group gets staler.
-		s.endMove(nil)
 	case m.Failed:
 		if s.run.Model.Can.Train != nil {
 			setVersion(unknownVersion) // the servers no longer count as untouched
 		}
 		s.failMove()
+	case m.Version == "":
+		// The trainer has paused for another reason than new weights, so no group gets staler.
+		s.endMove(nil)
 	case setVersion == nil:
 		// The next tokens would come from the new weights, and have the old version.
 		s.failMove()

@@ -7,6 +7,7 @@ The hooks are set on the trainer object. A subclass would need a new name in `tr
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -28,6 +29,9 @@ class Asynchronous:
     def __init__(self, trainer: PPOTrainer, stream: Stream) -> None:
         self.stream = stream
         self._trainer = trainer
+        # verl saves the queue's tags and its data one after the other. A group that ended in between could be stored
+        # as finished, but without its sequences. So no status changes while a thread holds this lock.
+        self.saving = threading.Lock()
         self._is_colocated = trainer.trainer_mode == "colocate_async"
         self._servers = trainer.checkpoint_manager if self._is_colocated else trainer.standalone_checkpoint_manager
         # The figures of the groups that this step has trained, and of those that it has dropped as stale.
@@ -69,12 +73,11 @@ class Asynchronous:
             stream.release(trainer.global_steps)
 
         def save_checkpoint() -> None:
-            # The queue saves its tags and its data one after the other. A group that arrived in between could be
-            # stored as finished, but without its sequences.
-            with stream.delivering:
+            with self.saving:
                 save()
 
         def note_and_evict(step: int, partition: str, reasons: Sequence[set[str]]) -> object:
+            stream.check()  # verl comes here in each poll of its queue
             stale = _extra_fields([f"{uid}_0_0" for uid in sorted(reasons[0])])
             self._dropped += [extra[FIGURES] for extra in stale if FIGURES in extra]
             return evict(step, partition, reasons)
