@@ -89,7 +89,11 @@ func start(t *testing.T, m *model, dir string, staleness int, set ...string) (s 
 }
 
 func startWith(t *testing.T, c Config, m *model, dir string, set ...string) (s *Session, end func()) {
-	s, p := New(c), plan(t, m, set...)
+	return startPlan(t, c, plan(t, m, set...), dir)
+}
+
+func startPlan(t *testing.T, c Config, p *job.Plan, dir string) (s *Session, end func()) {
+	s = New(c)
 	p.Mode = job.Trainer{Driver: s}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
