@@ -15,15 +15,10 @@ import (
 // generate samples one reply and makes a turn from it.
 func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (*rollout.Turn, stopHit, error) {
 	a := x.agent
-	gctx := ctx
-	if a.cfg.GenerateTimeout > 0 {
-		var cancel context.CancelFunc
-		gctx, cancel = pausetime.WithTimeout(pausetime.With(ctx, a.can.PausedTime), a.cfg.GenerateTimeout)
-		defer cancel()
-	}
 	whose := origin(x.task, x.branch, x.Place)
 	whose.TurnsBefore = policy.OriginOf(ctx).TurnsBefore
-	gctx = policy.WithOrigin(gctx, whose)
+	gctx, cancel := a.requestContext(ctx, whose)
+	defer cancel()
 	started := time.Now()
 	var from Replies = a.cfg.Policy
 	if a.cfg.Replies != nil {
@@ -56,6 +51,19 @@ func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (*ro
 		}
 	}
 	return t, hit, nil
+}
+
+// requestContext returns a context that has the origin of a request, and ends at its time limit.
+func (a *Agent) requestContext(ctx context.Context, whose policy.Origin) (context.Context, context.CancelFunc) {
+	cancel := func() {}
+	switch paused := pausetime.Of(a.cfg.Replies, a.can.PausedTime); {
+	case a.cfg.GenerateTimeout <= 0:
+	case paused == nil:
+		ctx, cancel = context.WithTimeout(ctx, a.cfg.GenerateTimeout)
+	default:
+		ctx, whose.Limit, cancel = pausetime.WithTimeout(ctx, paused, a.cfg.GenerateTimeout)
+	}
+	return policy.WithOrigin(ctx, whose), cancel
 }
 
 // asTimeout turns err into a timeout error if the generate timeout has passed. It is marked as an outage,

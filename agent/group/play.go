@@ -107,7 +107,7 @@ func release(path []search.Checkpoint) {
 
 // expand plays one expansion, and asks for the values of its checkpoints.
 func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Node, x search.Expansion) expansionOutcome {
-	watch := pausetime.StartWith(p.pausedTime)
+	watch := pausetime.Start(p.pausedTime)
 	request := agent.Expansion{Task: task, Branch: x.Branch, Decisions: x.Decisions, Keep: x.Keep, Sampling: x.Sampling.Params, Hint: x.Hint}
 	if x.From != search.Root {
 		request.From = &from.State

@@ -54,7 +54,7 @@ func AwaitBesidePauses(ctx context.Context, paused func() time.Duration, try fun
 	if outage == nil || outage.Limit <= 0 {
 		return err
 	}
-	waited := pausetime.StartWith(paused)
+	waited := pausetime.Start(paused)
 	w := &Wait{waited.Began(), err}
 	leave := outage.enter(w)
 	defer leave()

@@ -7,7 +7,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"focus/internal/account"
-	"focus/internal/pausetime"
 )
 
 // Gate lets many callers pass at once, until one shuts it. To pass takes one slot, and to shut takes all.
@@ -31,5 +30,5 @@ func (g Gate) Pass(ctx context.Context, f func() error) error {
 		return err
 	}
 	defer g.slots.Release(1)
-	return pausetime.Serving(ctx, f)
+	return f()
 }

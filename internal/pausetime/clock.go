@@ -1,7 +1,6 @@
 package pausetime
 
 import (
-	"context"
 	"sync"
 	"time"
 )
@@ -45,32 +44,25 @@ func (c *Clock) Total() time.Duration {
 	return c.earlier
 }
 
-type totalKey struct{}
-
-// With returns a context whose times leave out the pauses that total adds up. If total is nil, it returns ctx.
-func With(ctx context.Context, total func() time.Duration) context.Context {
-	if total == nil {
-		return ctx
+// Of returns the total of the pauses that hold back a source of replies. If the source does not report them, it returns
+// ofPolicy, which may be nil. The source comes first, because a job can pause a policy that has no pause of its own.
+func Of(replies any, ofPolicy func() time.Duration) func() time.Duration {
+	if source, ok := replies.(interface{ PausedTime() func() time.Duration }); ok {
+		return source.PausedTime()
 	}
-	return context.WithValue(ctx, totalKey{}, total)
+	return ofPolicy
 }
 
 // Stopwatch measures the time since its start. It is safe for concurrent use.
 type Stopwatch struct {
-	// total is nil if the context has no clock.
+	// total is nil if there are no pauses.
 	total        func() time.Duration
 	began        time.Time
 	pausedBefore time.Duration
 }
 
-// Start returns a stopwatch that knows the pauses of ctx.
-func Start(ctx context.Context) Stopwatch {
-	total, _ := ctx.Value(totalKey{}).(func() time.Duration)
-	return StartWith(total)
-}
-
-// StartWith returns a stopwatch that knows the pauses that total adds up. total may be nil.
-func StartWith(total func() time.Duration) Stopwatch {
+// Start returns a stopwatch that knows the pauses that total adds up. total may be nil.
+func Start(total func() time.Duration) Stopwatch {
 	s := Stopwatch{total: total, began: time.Now()}
 	if total != nil {
 		s.pausedBefore = total()

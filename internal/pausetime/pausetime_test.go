@@ -20,7 +20,7 @@ func TestAStopwatchLeavesOutEachMomentOfAPauseOnce(t *testing.T) {
 		var c Clock
 		c.Begin()
 		time.Sleep(time.Hour)
-		watch, plain := Start(With(t.Context(), c.Total)), Start(With(t.Context(), nil))
+		watch, plain := Start(c.Total), Start(nil)
 		time.Sleep(time.Second)
 		c.End()
 		pauseLater(&c, 2*time.Second, 4*time.Second)
@@ -46,11 +46,11 @@ func TestATimeoutStandsStillInAPauseUnlessItsRequestIsServed(t *testing.T) {
 				var clock Clock
 				pauseLater(&clock, 10*time.Second, time.Hour)
 				began := time.Now()
-				ctx, cancel := WithTimeout(With(t.Context(), clock.Total), time.Minute)
+				ctx, timer, cancel := WithTimeout(t.Context(), clock.Total, time.Minute)
 				defer cancel()
 				derived, cancelDerived := context.WithCancel(ctx)
 				defer cancelDerived()
-				assert.NoError(t, Serving(derived, func() error {
+				assert.NoError(t, timer.Serving(func() error {
 					select {
 					case <-derived.Done():
 					case <-time.After(c.served):
@@ -68,8 +68,8 @@ func TestATimeoutStandsStillInAPauseUnlessItsRequestIsServed(t *testing.T) {
 func TestATimeoutCanBeCancelledInAPause(t *testing.T) {
 	var clock Clock
 	clock.Begin()
-	parent, cancelParent := context.WithCancel(With(t.Context(), clock.Total))
-	ctx, cancel := WithTimeout(parent, time.Hour)
+	parent, cancelParent := context.WithCancel(t.Context())
+	ctx, _, cancel := WithTimeout(parent, clock.Total, time.Hour)
 	defer cancel()
 	assert.NoError(t, ctx.Err())
 	cancelParent()

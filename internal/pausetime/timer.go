@@ -16,16 +16,16 @@ type Timer struct {
 	mu      sync.Mutex
 	timer   *time.Timer
 	stopped bool
-	// serving counts the calls of [Serving] that have not ended. servedPause is how much of the pauses has passed during
+	// serving counts the calls of [Timer.Serving] that have not ended. servedPause is how much of the pauses has passed during
 	// such calls, up to the last change of serving. pausedAtChange is the stopwatch's time of pauses at that change.
 	serving                     int
 	servedPause, pausedAtChange time.Duration
 }
 
-// AfterFunc calls f in its own goroutine when limit has passed, without the pauses of ctx. After a pause, the call can
-// be late by a hundredth of limit.
-func AfterFunc(ctx context.Context, limit time.Duration, f func()) *Timer {
-	t := &Timer{watch: Start(ctx), limit: limit, f: f}
+// AfterFunc calls f in its own goroutine when limit has passed, without the pauses that total adds up. After a pause,
+// the call can be late by a hundredth of limit.
+func AfterFunc(total func() time.Duration, limit time.Duration, f func()) *Timer {
+	t := &Timer{watch: Start(total), limit: limit, f: f}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.timer = time.AfterFunc(limit, t.check)
@@ -77,26 +77,19 @@ func (t *Timer) addServing(n int) {
 	t.serving += n
 }
 
-type timerKey struct{}
-
-// Serving calls serve, which works on a request and does not wait for a pause. The time limit that [WithTimeout] has
-// given to ctx runs during the call, also if a pause begins.
-func Serving(ctx context.Context, serve func() error) error {
-	if t, ok := ctx.Value(timerKey{}).(*Timer); ok {
-		t.addServing(1)
-		defer t.addServing(-1)
-	}
+// Serving calls serve, which works on a request and does not wait for a pause. The timer runs during the call, also if
+// a pause begins.
+func (t *Timer) Serving(serve func() error) error {
+	t.addServing(1)
+	defer t.addServing(-1)
 	return serve()
 }
 
-// WithTimeout is like [context.WithTimeout], but the time of pauses does not count.
-func WithTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	if ctx.Value(totalKey{}) == nil {
-		return context.WithTimeout(ctx, limit)
-	}
+// WithTimeout is like [context.WithTimeout], but the pauses that total adds up do not count. It also returns its timer.
+func WithTimeout(ctx context.Context, total func() time.Duration, limit time.Duration) (context.Context, *Timer, context.CancelFunc) {
 	ending, cancel := context.WithCancelCause(ctx)
-	t := AfterFunc(ctx, limit, func() { cancel(context.DeadlineExceeded) })
-	return timeoutContext{context.WithValue(ctx, timerKey{}, t), ending}, func() {
+	t := AfterFunc(total, limit, func() { cancel(context.DeadlineExceeded) })
+	return timeoutContext{ctx, ending}, t, func() {
 		t.Stop()
 		cancel(nil)
 	}

@@ -29,7 +29,7 @@
 //		return err
 //	}
 //	defer log.Close()
-//	reply, full, err := log.Generate(ctx, task, prompt, sampling, askThePolicy)
+//	reply, full, err := log.Generate(ctx, task, prompt, sampling, nil, askThePolicy)
 //	…
 //	log.Finish(task.ID) // the tree of the task is written, so nobody asks again
 //

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"sync"
+	"time"
 
 	"focus/internal/pausetime"
 	"focus/rollout"
@@ -23,8 +24,8 @@ type Full struct {
 var payloads = sync.Pool{New: func() any { return new([]byte) }}
 
 // Generate answers a request of a task from the log, or calls ask. A reply and a [Full] are logged, other
-// errors are not. A Full from the log comes without an error.
-func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, sp rollout.SamplingParams, ask func() (rollout.Completion, *Full, error)) (rollout.Completion, *Full, error) {
+// errors are not. A Full from the log comes without an error. paused is the policy's total of pauses, or nil.
+func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, sp rollout.SamplingParams, paused func() time.Duration, ask func() (rollout.Completion, *Full, error)) (rollout.Completion, *Full, error) {
 	if err := l.offloadPrompt(prompt); err != nil {
 		return rollout.Completion{}, nil, err
 	}
@@ -49,7 +50,7 @@ func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, 
 	}
 	l.asked.Add(1)
 	sent := l.send(n)
-	watch := pausetime.Start(ctx)
+	watch := pausetime.Start(paused)
 	c, full, err := ask()
 	sent.ended.Store(err == nil || !errors.Is(ctx.Err(), context.Canceled))
 	// The latency counts towards a search's wall time when the reply comes from the log, so it has no pause.

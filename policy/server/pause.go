@@ -35,7 +35,7 @@ func newPauser(fleet *fleet, served *servedModel, aborter *aborter) *pauser {
 
 // outsidePause waits until there is no pause, and calls send. No pause is complete before send has returned.
 func (p *pauser) outsidePause(ctx context.Context, send func() error) error {
-	return p.sending.Pass(ctx, send)
+	return p.sending.Pass(ctx, func() error { return policy.OriginOf(ctx).Serving(send) })
 }
 
 // awaitServer is [blame.Await] for a request. A pause is no part of the wait, because no check can find a server back then.

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
+	"focus/internal/pausetime"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -163,5 +165,27 @@ func TestPauserWaitsForAbortsThatAreOnTheirWay(t *testing.T) {
 		require.NoError(t, err)
 		defer resume()
 		require.True(t, arrived.Load())
+	})
+}
+
+func TestAPauseLetsARequestThatHangsReachItsTimeLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fleetOf(nil)
+		p := newPauser(f, f.served, newAborter(backgroundOf(t), ""))
+		ctx, timer, cancel := pausetime.WithTimeout(t.Context(), p.clock.Total, time.Minute)
+		defer cancel()
+		ctx = policy.WithOrigin(ctx, policy.Origin{Limit: timer})
+		go func() {
+			assert.NoError(t, p.outsidePause(ctx, func() error {
+				<-ctx.Done()
+				return nil
+			}))
+		}()
+		synctest.Wait()
+		limited, cancelPause := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancelPause()
+		resume, err := p.pause(limited)
+		require.NoError(t, err)
+		resume()
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/internal/blame"
-	"focus/internal/pausetime"
 	"focus/internal/throttle"
 	"focus/rollout"
 )
@@ -78,7 +77,6 @@ type engine struct {
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
 // the infrastructure kept failing, the error is a [*GaveUpError].
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
-	ctx = pausetime.With(ctx, c.Policy.Abilities().PausedTime)
 	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warnings))
 	defer cancel()
 	if c.Bind != nil {
@@ -89,7 +87,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 		results: make(chan workResult, c.Concurrency), groups: make(chan chan builtGroup, maxBuilt), open: map[*openGroup]bool{},
 		filter: newFilter(c.DropBy, c.Sources),
 	}
-	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking}
+	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking, c.Policy.Abilities().PausedTime}
 	defer e.govern(ctx)()
 	defer e.sample()()
 	for name, s := range c.Sources {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"focus/internal/account"
 	"focus/internal/replies"
@@ -29,6 +30,8 @@ type loggedPolicy struct {
 	log    *replies.Log
 	policy policy.Policy
 	open   *atomic.Int64
+	// paused is the ability PausedTime of the policy.
+	paused func() time.Duration
 }
 
 func (l loggedPolicy) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
@@ -36,7 +39,7 @@ func (l loggedPolicy) Generate(ctx context.Context, p policy.Prompt, sp rollout.
 	l.open.Add(1)
 	defer l.open.Add(-1)
 	from := policy.OriginOf(ctx)
-	c, f, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, func() (rollout.Completion, *replies.Full, error) {
+	c, f, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, l.paused, func() (rollout.Completion, *replies.Full, error) {
 		c, err := l.policy.Generate(ctx, p, sp)
 		return c, fullOf(err), err
 	})
@@ -55,6 +58,9 @@ func (l loggedPolicy) Score(ctx context.Context, prefix rollout.Tokens, ids []ro
 		return l.policy.Abilities().Score(ctx, prefix, ids)
 	})
 }
+
+// PausedTime returns the total of the pauses that time limits leave out, or nil.
+func (l loggedPolicy) PausedTime() func() time.Duration { return l.paused }
 
 // Policy returns the policy that computes the scores of [agent.Agent.Score].
 func (l loggedPolicy) Policy() policy.Policy { return l.policy }

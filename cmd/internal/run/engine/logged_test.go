@@ -25,7 +25,7 @@ func TestAFullWindowIsLogged(t *testing.T) {
 	for range 2 {
 		l, err := replies.Open(dir, HeaderOf(pol))
 		require.NoError(t, err)
-		_, err = loggedPolicy{l, pol, new(atomic.Int64)}.Generate(t.Context(), policy.Prompt{Tokens: rollout.NewTokens(1)}, rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: 1})
+		_, err = loggedPolicy{l, pol, new(atomic.Int64), nil}.Generate(t.Context(), policy.Prompt{Tokens: rollout.NewTokens(1)}, rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: 1})
 		require.ErrorIs(t, err, policy.ErrContextFull)
 		require.EqualError(t, err, want.Error())
 		got, ok := errors.AsType[*policy.Error](err)

@@ -91,10 +91,10 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 		at.discardAttempt()
 		out.Attempt++
 	}
-	watch := pausetime.Start(ctx)
+	watch := pausetime.Start(e.replies.paused)
 	err := r.run(ctx, func(ctx context.Context) error {
 		// The clock starts again, because the wait for a slot or a server is no cost of the rollout.
-		watch = pausetime.Start(ctx)
+		watch = pausetime.Start(e.replies.paused)
 		// An attempt that was repeated after the wait for a server can have left checkpoints.
 		at.discardAttempt()
 		out.Cost = search.Cost{}
@@ -110,7 +110,7 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 					at.lost = err
 				}
 				at.discardAttempt()
-				watch = pausetime.Start(ctx)
+				watch = pausetime.Start(e.replies.paused)
 				out.Cost = search.Cost{}
 			}
 		})

@@ -48,7 +48,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 	if route.Kind == wire.Generate {
 		s.requests.Add(1)
 	}
-	watch := pausetime.Start(s.life.ctx)
+	watch := pausetime.Start(s.scheduler.pausedTime())
 	if !s.gate.takeSlot() {
 		route.API.WriteError(w, errSessionOver)
 		return

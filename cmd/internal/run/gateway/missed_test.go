@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent"
 	"focus/internal/pausetime"
 	"focus/rollout"
 )
@@ -24,7 +23,7 @@ type pausedRig struct {
 func inPause(t *testing.T, test func(*testing.T, pausedRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := pausedRig{rig: open(t), clock: new(pausetime.Clock)}
-		r.session = r.gateway.Open(pausetime.With(t.Context(), r.clock.Total), r.model, agent.Expansion{Task: rollout.Task{ID: "task"}, Branch: "0"})
+		r.model.abilities.PausedTime = r.clock.Total
 		r.request = body(user("hi"), r.chat("first", user("hi")), user("go on"))
 		r.waiting = r.start(r.request)
 		r.clock.Begin()

@@ -62,6 +62,11 @@ func newScheduler(m *Model, x *agent.Expansion, life *lifecycle, counts *counter
 // policy do not count.
 const retryGracePeriod = 30 * time.Second
 
+// pausedTime returns the total of the policy's pauses, or nil.
+func (s *scheduler) pausedTime() func() time.Duration {
+	return pausetime.Of(s.expansion.Replies, s.model.abilities.PausedTime)
+}
+
 // stopWaiting records that a request has ended, with or without the replies of its turns.
 func (s *scheduler) stopWaiting(choices []*turn, delivered bool) {
 	s.mu.Lock()
@@ -71,7 +76,7 @@ func (s *scheduler) stopWaiting(choices []*turn, delivered bool) {
 		t.waiters--
 		// A client whose timeout has passed usually asks again at once, and then needs no second generation.
 		if t.waiters == 0 && t.repliedAt == 0 {
-			t.graceTimer = pausetime.AfterFunc(s.life.ctx, retryGracePeriod, t.cancel)
+			t.graceTimer = pausetime.AfterFunc(s.pausedTime(), retryGracePeriod, t.cancel)
 		}
 	}
 }

@@ -64,8 +64,13 @@ func (p gatedPolicy) pause(ctx context.Context) (resume func(), err error) {
 	}, nil
 }
 
+// outsidePause waits until there is no pause, and calls send.
+func (p gatedPolicy) outsidePause(ctx context.Context, send func() error) error {
+	return p.gate.Pass(ctx, func() error { return policy.OriginOf(ctx).Serving(send) })
+}
+
 func (p gatedPolicy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (c rollout.Completion, err error) {
-	err = p.gate.Pass(ctx, func() error {
+	err = p.outsidePause(ctx, func() error {
 		c, err = p.Policy.Generate(ctx, prompt, sp)
 		return err
 	})
@@ -78,7 +83,7 @@ func (p gatedPolicy) Abilities() policy.Abilities {
 	can.PausedTime = p.clock.Total
 	if score := can.Score; score != nil {
 		can.Score = func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) (out []float32, err error) {
-			err = p.gate.Pass(ctx, func() error {
+			err = p.outsidePause(ctx, func() error {
 				out, err = score(ctx, prefix, ids)
 				return err
 			})
@@ -87,7 +92,7 @@ func (p gatedPolicy) Abilities() policy.Abilities {
 	}
 	if score := can.ScoreTop; score != nil {
 		can.ScoreTop = func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, top int) (out policy.Scores, err error) {
-			err = p.gate.Pass(ctx, func() error {
+			err = p.outsidePause(ctx, func() error {
 				out, err = score(ctx, prefix, ids, top)
 				return err
 			})

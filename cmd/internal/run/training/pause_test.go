@@ -5,12 +5,16 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/agent"
 	"focus/cmd/internal/run/job"
+	"focus/env/calculator"
 	"focus/policy"
+	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -36,5 +40,30 @@ func TestScoresWaitDuringAPause(t *testing.T) {
 		resume()
 		synctest.Wait()
 		require.True(t, asked.Load())
+	})
+}
+
+func TestAPauseLetsARequestThatHangsReachItsTimeLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hanging := job.Pausable(scripted.New(func(ctx context.Context, _ scripted.Call) ([]rollout.TokenID, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}))
+		sums, err := calculator.New(calculator.Config{})
+		require.NoError(t, err)
+		a, err := agent.New(agent.Config{Policy: hanging, Env: sums, GenerateTimeout: time.Minute})
+		require.NoError(t, err)
+		go func() {
+			_, err := a.Play(t.Context(), agent.Expansion{Task: sums.Task(0, 0), Branch: "0"})
+			assert.ErrorIs(t, err, context.DeadlineExceeded)
+		}()
+		synctest.Wait()
+		began := time.Now()
+		limited, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		resume, err := hanging.Abilities().Pause(limited)
+		require.NoError(t, err)
+		resume()
+		require.Equal(t, time.Minute, time.Since(began))
 	})
 }
