@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -162,7 +163,7 @@ func replyText(reply any) (string, error) {
 		return reply, nil
 	case map[string]any:
 		if isSentence(reply) {
-			return "", errColon
+			return "", fmt.Errorf("%w, or correct the key %q", errColon, slices.Collect(maps.Keys(reply))[0])
 		}
 		return callText(reply)
 	case map[any]any: // its key is no text, as in `1: open the door`

@@ -25,8 +25,8 @@ func TestOnlyAResumedRunLosesADefault(t *testing.T) {
 		"env":    "class Game:\n    def reset(self, bonus=1): self.bonus = bonus\n    def step(self, reply): return '', self.bonus == 1, True\n",
 	} {
 		now, before := ranByTwoRules(t, rundir.RulesOfClosedLists, jobOfTwoRows(t, key+": "+textFile(t, "code.py", code)))
-		assert.Equal(t, 1.0, now.Reward, key)
-		assert.Equal(t, 0.5, before.Reward, key)
+		assert.Equal(t, 2.0, now.Reward, "%s: the sum of both rollouts", key)
+		assert.Equal(t, 1.0, before.Reward, key)
 	}
 }
 

@@ -177,7 +177,8 @@ func TestAFoldShowsThePicturesThatFit(t *testing.T) {
 		lines, _ := exported(t, dir, "--notes", "--keep-truncated")
 		require.Contains(t, exportedColumn(lines, "[kind,images.#]"), fmt.Sprintf(`["fold",%d]`, len(rows[1].Pictures)), manager)
 		if strings.Contains(manager, "summarize") {
-			require.NotEqual(t, rows[0].Pictures[0].SHA256, rows[1].Pictures[0].SHA256, "the oldest is left out")
+			require.Equal(t, rows[0].Pictures[0].SHA256, rows[1].Pictures[0].SHA256)
+			require.Len(t, rows[1].Pictures, len(rows[0].Pictures), "the unread one is left out, because it stays")
 		}
 	}
 }

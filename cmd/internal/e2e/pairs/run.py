@@ -46,7 +46,6 @@ EVENTS = [
     "typed episodes",
     "typed prefills",
     "exported targets",
-    "folds after masking",
     "folds in place by list",
     "folds in place by prefix_summary",
     "folds in place by summarize",
