@@ -142,5 +142,5 @@ func TestRealGymnasium(t *testing.T) {
 	assert.Equal(t, true, end["done"])
 
 	buttons := w.ask("load", object{"fn": "e", "kind": "environment", "path": "testdata/real/echo.py", "name": "Buttons"}).Err
-	assert.Equal(t, "the actions of this environment are Discrete(2); focus sends text, so they must be a Text space", buttons.Message)
+	assert.Contains(t, buttons.Message, "the action_space of Buttons is Discrete(2), but focus sends text. Write a subclass")
 }

@@ -220,7 +220,7 @@ class FocusTrainer(RowsTrainer):
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
         self._check = Check(self, self._warn, stops=check_logprobs)
-        given = playing_keys(args, file, "train", self.num_generations) | template_keys(args.chat_template_kwargs)
+        given = playing_keys(args, file, "train", args.num_generations) | template_keys(args.chat_template_kwargs)
         warn_of_replaced(self._warn, file, given, SPELLING)
         warn_of_unknown(self._warn, file, _releases.TRL)
         if scores_several_tasks(args, reward_funcs):

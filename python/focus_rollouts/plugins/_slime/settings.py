@@ -10,8 +10,6 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
 from typing import Any
 
-from slime.utils.eval_config import EvalDatasetConfig
-
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
 from .._settings import PART_OF_A_ROLLOUT, Known, Only, defaults_of_fields
@@ -140,6 +138,8 @@ def _defaults_of_flags(names: Sequence[str]) -> dict[str, object]:
 
 
 def _defaults_of_evaluation(_: Sequence[str]) -> dict[str, object]:
+    from slime.utils.eval_config import EvalDatasetConfig
+
     return defaults_of_fields(EvalDatasetConfig)
 
 
