@@ -174,6 +174,7 @@ class TRLPluginTest(PluginTest):
         with (
             mock.patch.object(RowsTrainer, "__init__", return_value=None),
             mock.patch.object(RowsTrainer, "callback_handler", mock.Mock(callbacks=[]), create=True),
+            mock.patch.object(RowsTrainer, "accelerator", mock.Mock(is_main_process=True), create=True),
         ):
             args = GRPOConfig(
                 str(self.dir),
