@@ -16,6 +16,7 @@ from .aio import AsyncJob
 from .batch import Batch
 from .context import AppendOnly, ContextTools, Segments, Summarize
 from .credit import CreditWarning
+from .critic import gae
 from .evaluation import Evaluation
 from .groups import complete, filled
 from .job import Job
@@ -27,4 +28,4 @@ from .run import Run, RunError
 from .scoring import Episode
 
 __version__ = "0.8.0"
-__all__ = ["AppendOnly", "AsyncJob", "Batch", "ContextTools", "CreditWarning", "Episode", "Evaluation", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Segments", "Sets", "Summarize", "arrays", "check_logprobs", "complete", "context", "filled", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["AppendOnly", "AsyncJob", "Batch", "ContextTools", "CreditWarning", "Episode", "Evaluation", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Segments", "Sets", "Summarize", "arrays", "check_logprobs", "complete", "context", "filled", "gae", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]

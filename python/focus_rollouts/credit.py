@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 from collections.abc import Mapping
 
 from ._agents import refuse_agent_scores
@@ -23,17 +24,28 @@ def method(metadata: Mapping[bytes, bytes]) -> Method:
         "size": search.get("size"),
         "estimator": credit.get("id", "chain.grpo"),
         "overlong": credit.get("options", {}).get("overlong", "score"),
+        "proposal": bool(search.get("proposal")),
+        "drop_zero_spread": credit.get("options", {}).get("drop_zero_spread", False),
+        "singleton": credit.get("options", {}).get("singleton", "zero"),
     }
 
 
 def optimised_reward(row: Row) -> float:
     """Returns the number by which focus compares the rollout of `row` with others: the reward, less the penalties of context compaction."""
-    reward = row["reward"] if row["row"] == 0 and row["is_last_row"] else row["return"]
+    # A program may write its own `reward` into a rollout of one sequence. But even such a rollout can have a penalty,
+    # as for notes in place.
+    is_whole = row["row"] == 0 and row["is_last_row"]
+    reward = row["reward"] if is_whole and not _has_penalty(row) else row["return"]
     if reward is None:
         raise ValueError(
             f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out sequences that are not trainable()"
         )
     return reward
+
+
+def _has_penalty(row: Row) -> bool:
+    earned = (row["reward_outcome"] or 0.0) + (row["reward_step"] or 0.0)
+    return row["return"] is not None and not math.isclose(row["return"], earned)
 
 
 def checked_reward(row: Row) -> float:
@@ -71,6 +83,8 @@ def checked_reward(row: Row) -> float:
 
 def lone_survivor(row: Row) -> bool:
     """Says whether the row has the advantage 0 because all other rollouts of its group were lost."""
+    if "method" in row and row["method"]["estimator"] == "critic":
+        return False  # The critic is its baseline.
     planned_alone = "method" not in row or row["method"]["size"] == 1
     return not planned_alone and row["trained_rollouts"] == 1 and not any(row["advantages"] or [])
 
@@ -88,7 +102,7 @@ def _lost(row: Row) -> str:
     if "method" not in row:
         return ""
     run, lost = row["method"], []
-    if run["estimator"] != "chain.grpo":
+    if run["estimator"] not in ("chain.grpo", "critic"):  # a critic needs nothing but the reward
         lost.append(f"the advantage estimator {run['estimator'].removeprefix('chain.')}")
     if run["overlong"] == "soft":
         lost.append("credit.overlong: soft")

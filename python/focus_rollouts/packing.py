@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
-from . import _sampling
+from . import _gae, _sampling
 from ._pictures import moved
 from .named import Sets, arrays, joined
 from .row import Row, old_logprobs, trainable
@@ -46,6 +46,29 @@ class Pack:
     arrays: dict[str, Any] = field(default_factory=dict)
     pictures: list[dict[str, Any]] = field(default_factory=list)
     _sampled_with: _sampling.Parameters | None = field(default=None, repr=False, kw_only=True)
+    # The `return` of each sequence in the order of the terms, and why a critic cannot train on them, if it cannot.
+    _returns: tuple[float, ...] = field(default=(), repr=False, kw_only=True)
+    _critic_problem: str = field(default="`pack` has not made this pack", repr=False, kw_only=True)
+
+    def gae(self, values: ArrayLike, lam: float = 1, critic_lam: float = 1) -> _gae.Targets:
+        """Returns M advantages and M returns, by the rules of the function `gae`. Use them in place of `advantages`.
+
+        values: M numbers: the critic's output at each of the `predictors`.
+        lam: The λ of the advantages.
+        critic_lam: The λ of the returns.
+        """
+        if self._critic_problem:
+            raise ValueError(self._critic_problem)
+        all_values = np.asarray(values, np.float64)
+        if all_values.shape != self.rows.shape:
+            raise ValueError(f"the values have the shape {all_values.shape}: pass {len(self.rows)}, one for each term")
+        # A pack has all terms of a sequence, side by side and in the order of its tokens.
+        of_sequences = np.split(all_values, np.flatnonzero(np.diff(self.rows)) + 1)
+        found = [
+            _gae.of_sequence(np.ones(len(own)), target, own, lam, critic_lam)
+            for own, target in zip(of_sequences, self._returns, strict=True)
+        ]
+        return _gae.Targets(*map(np.concatenate, zip(*found)))
 
     def _parameters(self) -> _sampling.Parameters:
         """Returns the sampling parameters of each term. A pack that `pack` has not made has the plain ones."""
@@ -202,6 +225,8 @@ def _tree(part: list[tuple[_Path, int]]) -> Pack:
         _arrays(part),
         pictures,
         _sampled_with=sampling,
+        _returns=tuple(path.row.get("return") or 0.0 for path, _ in part),
+        _critic_problem=next(filter(None, (_gae.problem_of(path.row) for path, _ in part)), ""),
     )
 
 

@@ -12,7 +12,15 @@ _Return = TypedDict("_Return", {"return": float | None})
 """`return` is a word of Python, so a class cannot declare it."""
 
 
-class Method(TypedDict):
+class _MoreOfMethod(TypedDict, total=False):
+    """Keys of `Method` that a program which makes its own rows may leave out."""
+
+    proposal: bool  # Says whether the job has a `search.proposal`.
+    drop_zero_spread: bool  # The job's `credit.drop_zero_spread`.
+    singleton: str  # The job's `credit.singleton`.
+
+
+class Method(_MoreOfMethod):
     """How a run chose its rollouts and computed their advantages."""
 
     search: str  # The kind of the search strategy, such as `group`.

@@ -34,6 +34,7 @@ func registerCredit(r *job.Registry) {
 	registerBase(r, "grpo", "reward minus the mean of the group, divided by its standard deviation (GRPO)", credit.BaseGRPO)
 	registerBase(r, "drgrpo", "reward minus the mean of the group (Dr. GRPO)", credit.BaseDrGRPO)
 	registerBase(r, "rloo", "reward minus the mean of the other rollouts of the group (RLOO)", credit.BaseRLOO)
+	job.RegisterDefaults(&r.Estimators, criticKind, criticConfig{credit.DefaultOptions()}, critic)
 	RegisterMethod(r, "broadcast", "every edge of a rollout gets the advantage of the whole rollout", credit.Broadcast{Base: credit.BaseGRPO})
 	RegisterMethod(r, "redistribute", "an edge gets the mean advantage of the rollouts through it", credit.Redistribute{Base: credit.BaseGRPO})
 	RegisterMethod(r, "tree-grpo", "compares a rollout with those of its subtree and with all of its task (Tree-GRPO)", credit.TreeGRPO{Form: credit.TreeGRPOSum})

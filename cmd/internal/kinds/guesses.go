@@ -24,7 +24,7 @@ var algorithmGuesses = []guess{
 	{"dapo", "for DAPO's dynamic sampling, write `search: group` and `credit: {kind: grpo, drop_zero_spread: true}`. " +
 		"credit.overlong has its length penalty, and its clipping is a setting of your trainer"},
 	{"gspo cispo sapo gmpo bnpo", "that is a loss, so choose it in your trainer. It uses the advantages of GRPO: write `search: group` and `credit: grpo`"},
-	{"ppo", "the loss and the critic of PPO belong to your trainer, so write `search: group`. `credit: gae` needs values (focus help reference/trees)"},
+	{"ppo", "the loss and the critic of PPO belong to your trainer, so write `search: group` and `credit: critic` (focus help training)"},
 	{"reinforce reinforce++ reinforce_plus_plus reinforce_plus_plus_baseline remax opo gpg gdpo grpo_passk dpo online_dpo kto orpo",
 		"focus does not have this algorithm. Write `search: group`, and let your trainer compute it from the rewards (focus help training)"},
 	{"opd gkd distillation on_policy_distillation", "name a teacher, and write `credit: distill` (focus help distillation)"},

@@ -136,6 +136,35 @@ class JobFile:
             }
         return {}
 
+    def follow_critic(self, setting: str) -> dict[str, object]:
+        """Gives the job `credit: critic`. Returns its problems with a critic, for `refuse`.
+
+        setting: the trainer's setting that asks for a critic.
+        """
+        search, credit = self.section("search"), self.section("credit")
+        self._credit = {"credit": credit | {"kind": "critic"}}
+        unfit = {
+            "a tree, because a critic needs independent rollouts: write `search: group`": self.tree,
+            "search.proposal: remove it": search.get("proposal"),
+            "search.pilot: remove it": search.get("pilot"),
+            "search.until_spread: remove it": search.get("until_spread"),
+            "the job's advantage estimator, which it would replace: remove `credit`": not self.credits_per_rollout
+            and not self.tree,
+            "credit.overlong: soft: subtract the penalty in your reward": credit.get("overlong") == "soft",
+            "credit.drop_zero_spread: remove it": credit.get("drop_zero_spread"),
+            "credit.singleton: drop: remove it": credit.get("singleton") == "drop",
+            "credit.gamma: remove it": credit.get("gamma", 1) != 1,
+        }
+        return {f"the critic of {setting} does not work with {text}": found for text, found in unfit.items()}
+
+    def without_critic(self, advice: str) -> dict[str, object]:
+        """Returns a problem for `refuse` if the job is for a critic, and the trainer has none.
+
+        advice: says what else the user can do.
+        """
+        is_for_critic = self.section("credit").get("kind") == "critic"
+        return {f"with `credit: critic`, nothing would give a baseline: remove it, or {advice}": is_for_critic}
+
     def follow_overlong(self, setting: str, longest: int, buffer: int) -> dict[str, object]:
         """Gives the job DAPO's penalty for long rollouts.
 

@@ -45,6 +45,8 @@ class Sample:
     advantages: NDArray[np.float32]  # Each advantage is already multiplied by its token's weight and importance ratio.
     weight: float = 0.0  # The sum of the weights of the trained tokens.
     reward: float = 0.0
+    # What a critic learns: the row's `return`. Unlike `reward`, it has the penalties of folds and is the agent's own.
+    target: float = 0.0
     rewards: dict[str, float] = dataclasses.field(default_factory=dict)
     # The reward of each agent, if the agents have their own rewards.
     agents: dict[str, float | None] = dataclasses.field(default_factory=dict)
@@ -255,6 +257,7 @@ def sample_of(row: Row) -> Sample:
         logprobs,
         advantages.astype(np.float32),
         float(weights.sum(dtype=np.float64)),
+        target=row["return"] or 0.0,  # Only a tree or a teacher trains a row without a return.
         experts=experts,
         kept=kept,
         teacher=taught(row),

@@ -19,6 +19,9 @@ const (
 	// firstGroups is the number of groups to which a reward must give one and the same value before the user is warned.
 	// If half of all groups are unsolved, that happens by chance in one job of 256.
 	firstGroups = 8
+	// firstLoneRollouts takes its place if each group has one rollout. A reward that is 1 in a tenth of the rollouts
+	// gives only 0 to so many in one job of 800.
+	firstLoneRollouts = 64
 	// shownEnd is the number of characters that a warning shows of each end of a long text.
 	shownEnd = 200
 	// triedRollouts is the number of rollouts of a group that a constant reward scores again, with its input in another
@@ -89,7 +92,7 @@ func (s *source) partOf(end *rollout.State, part int) rollout.Part {
 // these rewards.
 func (s *source) recordFirstValues(t *search.Tree) (rewards []earlyReward) {
 	for i := range s.firstValues {
-		if !s.isWatched(i) || s.firstValues[i].groups >= firstGroups {
+		if !s.isWatched(i) || s.firstValues[i].hasSeenEnough() {
 			continue
 		}
 		if v, _ := s.valuesIn(t, i); v.Rollouts > 0 {
@@ -201,6 +204,14 @@ func (w *watchedReward) add(v RewardValues) {
 	w.OtherForm = cmp.Or(w.OtherForm, v.OtherForm)
 }
 
+// hasSeenEnough reports whether a constant value is no longer likely to be chance.
+func (w *watchedReward) hasSeenEnough() bool {
+	if w.Rollouts == w.groups {
+		return w.groups >= firstLoneRollouts
+	}
+	return w.groups >= firstGroups
+}
+
 // Add records the values that the rewards have given to a finished group.
 func (c *ConstantRewards) Add(g Group) {
 	c.mu.Lock()
@@ -211,7 +222,7 @@ func (c *ConstantRewards) Add(g Group) {
 			at = len(c.watched)
 			c.watched = append(c.watched, &watchedReward{source: g.Task.Source, task: g.Task.ID})
 		}
-		if w := c.watched[at]; w.groups < firstGroups {
+		if w := c.watched[at]; !w.hasSeenEnough() {
 			w.add(v)
 			w.count.Add(&g.Count)
 		}
@@ -220,7 +231,7 @@ func (c *ConstantRewards) Add(g Group) {
 
 // Warn warns of each reward that has given one and the same value to all of its first groups.
 func (c *ConstantRewards) Warn(to *notice.Channel) {
-	c.warn(to, func(w *watchedReward) bool { return w.groups == firstGroups })
+	c.warn(to, (*watchedReward).hasSeenEnough)
 }
 
 // WarnAtEnd warns of constant rewards in a run that has ended with too few groups for [ConstantRewards.Warn]. A few

@@ -42,7 +42,7 @@ func (a *advisor) noAdvantageWarning() string {
 		}
 	}
 	if size == 1 && a.comparesRollouts() {
-		return fmt.Sprintf("each task has one rollout, and the advantage estimator %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw", a.plan.Config.Credit.Kind)
+		return fmt.Sprintf("each task has one rollout, and the advantage estimator %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw. If your trainer has a critic, write `credit: critic`", a.plan.Config.Credit.Kind)
 	}
 	return ""
 }

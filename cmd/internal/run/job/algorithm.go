@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
@@ -34,6 +35,9 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 	}
 	d.Branches = a.Strategy.Inner()
 	a.Estimate, errCredit = r.Estimators.Build(*d, c.Credit)
+	if errSearch == nil && KindOf(&r.Estimators, c.Credit).ForCritic {
+		errSearch = c.Search.Under(a.checkForCritic(KindOf(&r.Strategies, c.Search)))
+	}
 	if c.Value.Given() {
 		a.Values, errValue = r.Values.Build(*d, c.Value)
 		keys, err := r.Values.JSON(c.Value)
@@ -41,6 +45,19 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 		errValue = cmp.Or(errValue, err)
 	}
 	return []error{errSearch, errCredit, errValue}
+}
+
+// checkForCritic refuses a search whose returns are no fair samples of the policy's values.
+func (a *Algorithm) checkForCritic(search Kind) error {
+	switch {
+	case !search.OnlyGroup:
+		return errors.New("kind: `credit: critic` cannot train on trees: write `search: {kind: group, size: 1}`")
+	case a.Strategy.OffAnchor():
+		return errors.New("proposal: with `credit: critic`, the critic would learn the values of another policy: remove it")
+	case a.Strategy.OutcomeAdaptive():
+		return errors.New("`credit: critic` needs groups of a fixed size: remove pilot and until_spread")
+	}
+	return nil
 }
 
 // values returns the value model in the form that the engine calls, or nil if the job has none. The values of a model

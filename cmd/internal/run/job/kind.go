@@ -54,10 +54,12 @@ type Kind struct {
 	// BeginsWithGroup says that a search strategy begins with `size` independent rollouts, and has the advantage
 	// estimator of a plain group. OnlyGroup says that the strategy plays no further rollouts.
 	BeginsWithGroup, OnlyGroup bool
-	// PerRollout says that an estimator only compares the rewards of independent rollouts.
+	// PerRollout says that an estimator reads only the rewards of independent rollouts, and gives each one advantage.
 	PerRollout bool
 	// LearnsFromEqualRewards says that an estimator needs the groups whose rewards are all the same.
 	LearnsFromEqualRewards bool
+	// ForCritic says that an estimator leaves the baseline to the trainer's critic, which needs independent rollouts.
+	ForCritic bool
 
 	// PathIsFile says that the key path never names a folder, and ModelIsPath that the key model can name one.
 	PathIsFile, ModelIsPath bool

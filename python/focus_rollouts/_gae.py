@@ -1,0 +1,87 @@
+"""Generalised advantage estimation (GAE, arXiv 1506.02438) within one training sequence, with γ = 1.
+
+No value passes between the sequences of a rollout. After a fold, a critic cannot tell false notes from true ones, so
+its value there would reward notes that only look good. Within a sequence the context only grows, and hides nothing.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+from .row import Row, trainable
+
+# A critic replaces the baseline of these estimators. Any other has a signal of its own, which would vanish.
+_REPLACEABLE = ("critic", "chain.grpo", "chain.drgrpo", "chain.rloo")
+
+
+class Targets(NamedTuple):
+    """What a critic's values give for the same tokens. Both arrays are 0 for a token that is not trained.
+
+    advantages: What multiplies the gradient of each token's logprob. They are not whitened.
+    returns: What the critic should have said before each token.
+    """
+
+    advantages: NDArray[np.float64]
+    returns: NDArray[np.float64]
+
+
+def of_sequence(mask: ArrayLike, target: float, values: ArrayLike, lam: float, critic_lam: float) -> Targets:
+    """Returns the targets of one sequence that ends in `target`. Each trained token is one step.
+
+    values: for each entry of `mask`, the critic's output before that token is chosen.
+    """
+    check_lambdas(lam, critic_lam)
+    trained, all_values = np.asarray(mask, np.bool_), np.asarray(values, np.float64)
+    if all_values.shape != trained.shape:
+        raise ValueError(f"the values have the shape {all_values.shape}: pass {len(trained)}, one for each token")
+    own = all_values[trained]
+    if not np.isfinite(own).all():
+        raise ValueError("the value of a trained token is not a finite number: the critic may have diverged")
+    errors = np.diff(own, append=target)
+    advantages, returns = np.zeros((2, len(trained)))
+    advantages[trained] = _discounted_sums(errors, lam)
+    returns[trained] = own + _discounted_sums(errors, critic_lam)
+    return Targets(advantages, returns)
+
+
+def check_lambdas(lam: float, critic_lam: float) -> None:
+    for name, value in (("lam", lam), ("critic_lam", critic_lam)):
+        if not 0 <= value <= 1:
+            raise ValueError(f"{name} is {value}: it must be from 0 to 1")
+
+
+def _discounted_sums(errors: NDArray[np.float64], lam: float) -> list[float]:
+    """Returns for each step its own error, plus `lam` times that sum of the next step."""
+    sums: list[float] = []
+    later = 0.0
+    for error in reversed(errors.tolist()):
+        later = error + lam * later
+        sums.append(later)
+    return sums[::-1]
+
+
+def problem_of(row: Row) -> str:
+    """Says why a critic would learn wrongly from this sequence, and what to write. It is empty if nothing is wrong."""
+    if "method" not in row:
+        return "it lacks the key `method`, so its job is unknown: take the sequences from a `Job` or a `Run`"
+    method = row["method"]
+    if method["search"] != "group":
+        return "a critic cannot train on a tree: write `search: {kind: group, size: 1}`"
+    if method.get("proposal") or row["anchor_logprobs"]:
+        return "a critic would learn the values of the proposal: remove search.proposal"
+    if row["outcome_adaptive"]:
+        return "a critic needs groups of a fixed size: remove search.pilot and search.until_spread"
+    if method["estimator"] not in _REPLACEABLE:
+        return f"a critic would replace the advantage estimator {method['estimator']}: write `credit: critic`"
+    if method["overlong"] == "soft":
+        return "`return` lacks the penalty of credit.overlong: soft: subtract it in your reward"
+    if method.get("drop_zero_spread"):
+        return "a critic also needs the groups with equal rewards: remove credit.drop_zero_spread"
+    if method.get("singleton") == "drop":
+        return "a critic also trains a group of one: remove credit.singleton"
+    if row["return"] is None and trainable(row):
+        return "it has advantages but no `return`: set that, or leave the sequence out"
+    return ""
