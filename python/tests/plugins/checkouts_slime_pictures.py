@@ -14,12 +14,13 @@ from checkouts_slime_plugin import (
 from focus_rollouts import pictures, trainers
 from shown import pixels
 from sighted import IMAGES, QUESTION
+from slime_servers import Engine
 from theirs import load
 
 
 class SlimePicturesTest(sighted.SightedTest, SlimeRoundTest):
     def test_each_row_has_its_tensors(self):
-        args = self.flags(server=self.url)
+        args = self.flags(server=self.enterContext(Engine(self.url)).url)
         args.hf_checkpoint, args.multimodal_keys, args.n_samples_per_prompt = sighted.model(), {"image": "shots"}, 8
         tasks = [
             {"text": f"<image>{QUESTION}", "shots": [str(self.dir / f"{n}.png")], "metadata": {"data_source": source}}

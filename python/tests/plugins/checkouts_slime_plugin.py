@@ -3,9 +3,7 @@
 import argparse
 import dataclasses
 import functools
-import http.server
 import json
-import threading
 from types import SimpleNamespace
 from unittest import mock
 
@@ -26,11 +24,13 @@ from plugged import (
     mean_reward,
     without,
 )
+from slime_servers import Engine, Router
 from theirs import load
 from transformers import AutoTokenizer
 
 with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
     from focus_rollouts.plugins import slime as plugin
+    from focus_rollouts.plugins._slime.rounds import Rounds
     from focus_rollouts.plugins._slime.settings import (
         KNOWN,
         KNOWN_OF_EVALUATION,
@@ -67,14 +67,10 @@ def parsed(*line):
 
 class SlimeRoundTest(PluginTest):
     def flags(self, *settings, line=("--use-dynamic-batch-size",), server=None):
-        (self.dir / "workers").write_text(json.dumps({"workers": [{"url": server or f"http://{self.serve()}"}]}))
-        router = self.enterContext(
-            http.server.HTTPServer(
-                ("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.dir)
-            )
-        )
-        threading.Thread(target=router.serve_forever).start()
-        self.addCleanup(router.shutdown)
+        if not server:
+            self.engine = self.enterContext(Engine(self.serve()))
+            self.engine.label(1)
+        router = self.enterContext(Router([server or self.engine.url]))
         data = self.dir / "tasks.jsonl"
         data.write_text(
             "\n".join(
@@ -121,15 +117,18 @@ class SlimeRoundTest(PluginTest):
         plugin._started.pop(id(args)).player.close()
         return trained.samples
 
+    def train_and_evaluate(self, args, number):
+        trained = call_rollout_fn(plugin.generate_rollout, args, number, RolloutDataSource(args), evaluation=False)
+        self.engine.label(2)
+        held_out = call_rollout_fn(plugin.generate_rollout, args, number, None, evaluation=True)
+        plugin._started.pop(id(args)).player.close()
+        return trained, held_out
+
 
 class SlimePluginTest(SlimeRoundTest):
     def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
         batches, args = self.watch(), self.flags(line=["--num-rollout=8"])
-        trained, held_out = (
-            call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one)
-            for one in (False, True)
-        )
-        plugin._started.pop(id(args)).player.close()
+        trained, held_out = self.train_and_evaluate(args, 5)
         self.assert_logged(batches[0], trained.metrics)
         self.assert_logged(batches[1], held_out.metrics, "eval/test/focus/")
         self.assertEqual((self.states(), self.states("eval-test-1")), ([(5, 8, 0)], [(6, 8, 0)]))
@@ -190,11 +189,7 @@ class SlimePluginTest(SlimeRoundTest):
 
     def test_folds_failures_and_evaluation(self):
         args = self.flags(*IN_PLACE)
-        trained, held_out = (
-            call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one)
-            for one in (False, True)
-        )
-        plugin._started.pop(id(args)).player.close()
+        trained, held_out = self.train_and_evaluate(args, 5)
         samples = [sample for group in trained.samples for sample in group]
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
         manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
@@ -221,7 +216,7 @@ class SlimePluginTest(SlimeRoundTest):
         args = self.flags(
             *FOLDS,
             line=["--use-dynamic-batch-size", "--use-rollout-routing-replay"],
-            server=self.enterContext(routed.server(*routed.SGLANG, "--reply=chain:3")),
+            server=self.enterContext(Engine(self.enterContext(routed.server(*routed.SGLANG, "--reply=chain:3")))).url,
         )
         vars(args).update(
             rollout_top_p=0.9,
@@ -321,7 +316,7 @@ class SlimePluginTest(SlimeRoundTest):
 
     def test_it_names_the_keys_that_it_replaces(self):
         self.assert_names_replaced(
-            lambda keys: plugin._Rounds(self.flags(*keys, server="unused")),
+            lambda keys: Rounds(plugin._Slime(self.flags(*keys, server="unused"))),
             "--n-samples-per-prompt",
             "--rollout-temperature",
             "--rollout-max-response-len",
@@ -332,7 +327,7 @@ class SlimePluginTest(SlimeRoundTest):
         self.enterContext(mock.patch("focus_rollouts.plugins._slime.settings.KNOWN", older))
 
         def start(line):
-            plugin._Rounds(self.flags(line=line, server="unused"))
+            Rounds(plugin._Slime(self.flags(line=line, server="unused")))
 
         self.assert_only_its_default_passes(start, [], [["--rollout-seed=1"]], "slime.*", "--rollout-seed")
         with (
@@ -343,12 +338,12 @@ class SlimePluginTest(SlimeRoundTest):
 
     def test_a_new_key_of_an_evaluation_passes_only_with_the_default_of_slime(self):
         newer = dataclasses.make_dataclass("EvalDatasetConfig", [("novelty", int, 3)], bases=(EvalDatasetConfig,))
-        self.enterContext(mock.patch("focus_rollouts.plugins._slime.settings.EvalDatasetConfig", newer))
+        self.enterContext(mock.patch("slime.utils.eval_config.EvalDatasetConfig", newer))
 
         def start(value):
             args = self.flags(server="unused")
             args.eval_datasets = [newer(name, "tasks.jsonl", novelty=value) for name in "ab"]
-            plugin._Rounds(args)
+            Rounds(plugin._Slime(args))
 
         self.assert_only_its_default_passes(start, 3, [4], "slime.*", "novelty of an evaluation")
 
@@ -361,7 +356,6 @@ class SlimePluginTest(SlimeRoundTest):
         for flag in (
             "--disable-rewards-normalization",
             "--rollout-sample-filter-path=a.b",
-            "--update-weights-interval=2",
         ):
             with self.subTest(flag), self.assertRaisesRegex(ValueError, flag.split("=")[0]):
                 plugin.generate_rollout(self.flags(line=[flag]), 0, None)

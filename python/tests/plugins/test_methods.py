@@ -1,12 +1,12 @@
 """What plug-ins make of a context manager, a search and a credit in Python."""
 
-from unittest import mock
 
 from focus_rollouts import trainers
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._player import Player
 from focus_rollouts.plugins._samples import scored
 from focus_rollouts.plugins._slime import settings as slime_settings
+from focus_rollouts.plugins._slime.rules import one_advantage
 from plugged import BY_TOKEN, FOLDS, MODEL, TASKS, PluginTest
 
 HOW = Sampling(2, 8, 1, 1, None)
@@ -65,7 +65,6 @@ class MethodsTest(PluginTest):
             def __getattr__(self, name: str) -> None:
                 return None
 
-        self.enterContext(mock.patch.object(slime_settings, "flags_of", return_value={}))  # it reads slime's source
         for settings, is_refused in ([], False), ([BY_TOKEN], True):
-            problems = slime_settings.follow(Flags(), JobFile(self.job, settings))
-            self.assertEqual(bool(problems[slime_settings.ONE_ADVANTAGE]), is_refused)
+            problems = slime_settings.follow(Flags(), JobFile(self.job, settings), {})
+            self.assertEqual(bool(problems[one_advantage("slime")]), is_refused)

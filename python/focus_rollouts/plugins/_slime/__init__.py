@@ -1,1 +1,1 @@
-"""The private parts of the plug-in for slime, whose public names are in `plugins.slime`."""
+"""The private parts of the plug-ins for slime and for its fork miles. Only `settings` is about slime alone."""

@@ -3,35 +3,18 @@
 from __future__ import annotations
 
 import importlib.util
-import math
 import pathlib
 import re
 from argparse import ArgumentParser, Namespace
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from .._jobfile import JobFile, Sampling
-from .._replaced import Spelling
+from .._jobfile import JobFile
 from .._settings import PART_OF_A_ROLLOUT, Known, Only, defaults_of_fields
 from .masks import mask_problems
+from .rules import LIMITS, NOT_SAMPLED, TO_REWARD, sampling, shared_problems, spelled
 
-HOOK = "focus_rollouts.trainers.slime_advantages"
-ONE_ADVANTAGE = "slime takes one advantage for each training sequence: use `search: group` without a proposal, and the advantage estimator grpo, drgrpo or rloo; or train with TRL, verl or SkyRL"
 _FILTER = "slime.rollout.filter_hub.dynamic_sampling_filters.check_reward_nonzero_std"
-_TO_REWARD, _NOT_SAMPLED = (
-    "it would have no effect; move it to `reward` of the job",
-    "focus does not sample with it; remove it",
-)
-
-SPELLING = Spelling(
-    size="--n-samples-per-prompt",
-    temperature="--rollout-temperature",
-    top_p="--rollout-top-p",
-    top_k="--rollout-top-k",
-    min_p=None,
-    length="--rollout-max-response-len",
-    template="--apply-chat-template-kwargs",
-)
 
 KNOWN = Known(
     followed="""
@@ -39,7 +22,7 @@ KNOWN = Known(
         n_samples_per_prompt over_sampling_batch_size apply_chat_template_kwargs grpo_std_normalization use_dynamic_batch_size save
         custom_reward_post_process_path custom_config_path eval_prompt_data eval_config eval_input_key eval_label_key eval_tool_key
         n_samples_per_eval_prompt eval_temperature eval_top_p eval_top_k eval_max_response_len eval_max_context_len use_rollout_routing_replay
-        opd_type multimodal_keys rollout_skip_special_tokens
+        opd_type multimodal_keys rollout_skip_special_tokens update_weights_interval
     """,
     harmless="""
         train_backend debug_rollout_only debug_train_only actor_num_* rollout_num_gpus* num_gpus_per_node colocate offload* distributed_*
@@ -60,37 +43,12 @@ KNOWN = Known(
         padded_vocab_size custom_convert_samples_to_train_data_path
     """,
     limited=[
-        Only("rm_type custom_rm_path reward_key eval_reward_key group_rm rm_url log_reward_category", _TO_REWARD),
-        Only(
-            "custom_generate_function_path rollout_sample_hook_path rollout_buffer_url",
-            "it would have no effect; move it to `env` of the job",
-        ),
-        Only(
-            "rollout_sample_filter_path rollout_all_samples_process_path",
-            "it would have no effect; remove it, and see `credit` of the job",
-        ),
-        Only("partial_rollout rollout_stop rollout_stop_token_ids eval_min_new_tokens", _NOT_SAMPLED),
+        *LIMITS,
         Only("dynamic_sampling_filter_path", f"the plug-in follows only {_FILTER}", [_FILTER]),
-        Only("apply_chat_template", "focus applies the chat template itself; remove it"),
         Only(
             "advantage_estimator",
             "the job computes the advantages; set it to grpo, gspo or cispo",
             ["grpo", "gspo", "cispo"],
-        ),
-        Only("gamma lambd", "the job computes the advantages; set `credit` there", [1]),
-        Only(
-            "rewards_normalization",
-            "the job compares the rollouts of a task; remove --disable-rewards-normalization",
-            [True],
-        ),
-        Only(
-            "update_weights_interval",
-            "training sequences would name weights that the engines do not have; set it to 1",
-            [1],
-        ),
-        Only(
-            "log_passrate",
-            "it needs exactly one training sequence for each rollout, which folds and failures break; remove it",
         ),
         Only("advantage_estimator", f"{PART_OF_A_ROLLOUT}; set it to grpo or cispo", ["grpo", "cispo"], "split"),
     ],
@@ -100,13 +58,13 @@ KNOWN_OF_EVALUATION = Known(
     followed="name path input_key label_key tool_key metadata_key metadata_overrides apply_chat_template_kwargs n_samples_per_eval_prompt temperature top_p top_k max_response_len multimodal_keys skip_special_tokens",
     harmless="no_stop_trim eval_task_timeout min_eval_samples eval_early_stop_*",
     limited=[
-        Only("rm_type custom_rm_path reward_model", _TO_REWARD),
+        Only("rm_type custom_rm_path reward_model", TO_REWARD),
         Only(
             "custom_generate_function_path app_service message_processor remote_environment",
             "it would have no effect; move it to `env` of the job",
         ),
-        Only("stop stop_token_ids min_new_tokens", _NOT_SAMPLED),
-        Only("repetition_penalty", _NOT_SAMPLED, [1]),
+        Only("stop stop_token_ids min_new_tokens", NOT_SAMPLED),
+        Only("repetition_penalty", NOT_SAMPLED, [1]),
         Only("apply_chat_template", "focus applies the chat template itself; remove it"),
     ],
 )
@@ -138,72 +96,31 @@ def _defaults_of_flags(names: Sequence[str]) -> dict[str, object]:
 
 
 def _defaults_of_evaluation(_: Sequence[str]) -> dict[str, object]:
-    from slime.utils.eval_config import EvalDatasetConfig
-
+    try:
+        from slime.utils.eval_config import EvalDatasetConfig
+    except ImportError:
+        return {}
     return defaults_of_fields(EvalDatasetConfig)
 
 
-def for_rewards(args: Namespace) -> dict[str, Any]:
-    """Returns the facts about the training that rewards get from slime.
+def follow(args: Namespace, file: JobFile, flags: Mapping[str, object]) -> dict[str, object]:
+    """Gives the job slime's settings for advantages. Returns the problems, for `refuse`. It works without slime.
 
-    Flags with text values are left out, except for hf_checkpoint, because the facts also go to workers and a text
-    can hold an API key.
+    flags: the values of slime's own flags, as `flags_of` returns them.
     """
-    numbers = {
-        name: value
-        for name, value in vars(args).items()
-        if value is None or isinstance(value, (int, float)) and math.isfinite(value)
-    }
-    return {"name": "slime", "max_steps": args.num_rollout, "args": numbers | {"hf_checkpoint": args.hf_checkpoint}}
-
-
-def sampling(args: Namespace) -> Sampling:
-    """Returns the group size and the sampling parameters of slime's training."""
-    return Sampling(
-        args.n_samples_per_prompt,
-        args.rollout_max_response_len,
-        args.rollout_temperature,
-        args.rollout_top_p,
-        args.rollout_top_k,
-    )
-
-
-def follow(args: Namespace, file: JobFile) -> dict[str, object]:
-    """Gives the job slime's settings for advantages. Returns the problems, for `refuse`."""
-    found = KNOWN.problems(flags_of(args), file, _defaults_of_flags, lambda name: f"--{name.replace('_', '-')}")
+    found = KNOWN.problems(flags, file, _defaults_of_flags, spelled)
     for dataset in args.eval_datasets or ():
         found |= KNOWN_OF_EVALUATION.problems(
             vars(dataset), file, _defaults_of_evaluation, "{} of an evaluation".format
         )
-    # slime itself switches grpo_std_normalization off for groups of one rollout.
-    if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:
-        found |= file.follow_unscaled("--disable-grpo-std-normalization")
     how = sampling(args)
+    has_top_p = how.top_p < 1
+    advice = "set --rollout-top-p below 1, or remove it from `arrays`"
+    lacks_top_k = has_top_p and (how.top_k or 0) < 1
     return (
         found
+        | shared_problems("slime", args, file)
         | mask_problems(args)
-        | file.follow_arrays(
-            how,
-            how.top_p < 1,
-            args.use_rollout_routing_replay,
-            "set --rollout-top-p below 1, or remove it from `arrays`",
-        )
-        | {
-            "SGLang returns the ids that top-p kept only with top-k: add --rollout-top-k, for example 1024": how.top_p
-            < 1
-            and (how.top_k or 0) < 1,
-            "with --opd-type sglang, the job asks the teacher: give it, or each of its sources, the key `teacher`": args.opd_type
-            == "sglang"
-            and not all(file.teachers),
-            "slime's own teacher would replace that of the job: set --opd-type sglang, or remove `teacher`": args.opd_type
-            == "megatron"
-            and any(file.teachers),
-            ONE_ADVANTAGE: file.tree or file.section("search").get("proposal") or not file.credits_per_rollout,
-            "slime has no place for more rollouts than --n-samples-per-prompt: lower search.until_spread to that, or remove it": (
-                file.section("search").get("until_spread") or 0
-            )
-            > args.n_samples_per_prompt,
-            f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {HOOK}": args.custom_reward_post_process_path
-            != HOOK,
-        }
+        | file.follow_arrays(how, has_top_p, args.use_rollout_routing_replay, advice)
+        | {"SGLang returns the ids that top-p kept only with top-k: add --rollout-top-k, for example 1024": lacks_top_k}
     )

@@ -5,10 +5,7 @@ from __future__ import annotations
 import statistics
 from argparse import Namespace
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from slime.utils.types import Sample
+from typing import Any
 
 
 def missing(args: Namespace, sizes: Sequence[int]) -> list[int]:
@@ -36,14 +33,14 @@ def _unit(args: Namespace) -> int:
     stages = size("pipeline_model_parallel_size")
     # The file of --megatron-config-path can give the actor other parallel sizes. The unit then stays the number of
     # GPUs, which all of those sizes divide.
-    if not args.megatron_config_path:
+    if not getattr(args, "megatron_config_path", None):
         unit //= stages * size("tensor_model_parallel_size") * size("context_parallel_size")
     if size("virtual_pipeline_model_parallel_size") > 1:
         unit *= getattr(args, "microbatch_group_size_per_vp_stage", None) or stages
     return unit if args.use_dynamic_batch_size else unit * size("micro_batch_size")
 
 
-def log_each_rollout_once(samples: Sequence[Sample]) -> None:
+def log_each_rollout_once(samples: Sequence[Any]) -> None:
     """Makes slime's metric `raw_reward`, which is a mean over sequences, count each rollout once.
 
     All sequences but the last of a rollout get the mean reward, which does not move the metric.
@@ -51,5 +48,6 @@ def log_each_rollout_once(samples: Sequence[Sample]) -> None:
     last = {sample.rollout_id: sample for sample in samples}
     mean = statistics.fmean(sample.reward for sample in last.values())
     for sample in samples:
-        if sample is not last[sample.rollout_id]:
-            sample.metadata["raw_reward"] = mean
+        # miles reads the key from all samples if the first one has it.
+        is_last = sample is last[sample.rollout_id]
+        sample.metadata["raw_reward"] = sample.metadata.get("raw_reward", sample.reward) if is_last else mean

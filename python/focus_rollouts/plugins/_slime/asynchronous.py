@@ -1,0 +1,136 @@
+"""The fully asynchronous mode, in which groups outlive the call of the rollout function.
+
+The trainer updates its engines only between two calls. So the job plays during a call, and is paused at all other
+times. train_async.py makes the call for the next round while it trains.
+
+A prompt from the data source is open, then finished, and then leaves in exactly one way: it is trained, or it has
+failed, or it is too stale, or DAPO's filter drops it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import itertools
+import queue
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from .._jobfile import refuse
+from .._player import Player
+from .._samples import scored
+from .._stream import Group, Stream, job_problems
+from . import tasks
+from .rules import reads_logprobs
+from .samples import Played, passes_filter
+from .trainer import DataSource, Limits, TheirSample, Trainer
+from .versions import Versions
+
+# The call looks for an error of the stream this often while it waits for groups.
+CHECK_SECONDS = 0.1
+
+
+class _Finished(NamedTuple):
+    ticket: int
+    played: Played
+    oldest_version: int
+    figures: str
+
+
+class Asynchronous:
+    """Keeps groups playing, and takes those that end first. Only one thread at a time may call its methods."""
+
+    def __init__(self, trainer: Trainer, player: Player, versions: Versions) -> None:
+        refuse(trainer.name, job_problems(player.file))
+        self._trainer = trainer
+        self._player = player
+        self._versions = versions
+        self._stream: Stream | None = None
+        self._keys: Mapping[str, object] = {}
+        self._tickets = itertools.count()
+        # The prompts that have not left yet, by their tickets. The groups of some already wait in `_finished`.
+        self._prompts: dict[int, list[TheirSample]] = {}
+        self._unsent: list[int] = []  # the tickets that the present stream has not got yet
+        self._finished: queue.SimpleQueue[_Finished] = queue.SimpleQueue()
+
+    @contextlib.contextmanager
+    def playing(self, keys: Mapping[str, object], version: int) -> Iterator[None]:
+        """Lets the job play during the block, on the engines that `keys` name."""
+        if self._stream and keys != self._keys:
+            self._end_stream()
+        self._keys = keys
+        if not self._stream:
+            self._stream = Stream(self._player, lambda: self._keys, reads_logprobs=reads_logprobs(self._trainer.args))
+        self._stream.release(version)
+        try:
+            yield
+        finally:
+            self._stream.hold(lambda: None)  # SGLang has a route for aborts, which the job uses itself
+
+    def take(self, number: int, source: DataSource, limits: Limits) -> tuple[list[Played], dict[str, float]]:
+        """Returns the groups of a round in the order of their prompts, and their metrics. The job must be playing."""
+        assert self._stream
+        trained: list[_Finished] = []
+        stale: list[_Finished] = []
+        while len(trained) < self._trainer.args.rollout_batch_size:
+            group = self._next(source, limits)
+            has_failed = not group.played.rollouts
+            if not has_failed and not passes_filter(group.played, self._trainer.least_spread()):
+                continue
+            is_stale = not has_failed and self._is_stale(group, limits)
+            if is_stale:
+                stale.append(group)
+            if not has_failed and not is_stale:
+                trained.append(group)
+            elif limits.retries:
+                source.add_samples([group.played.places])
+        trained.sort(key=lambda group: group.played.places[0].index)
+        # The weights after `number` steps train this round.
+        metrics = self._stream.step_metrics([g.figures for g in trained], [g.figures for g in stale], number)
+        return [group.played for group in trained], metrics
+
+    def _is_stale(self, group: _Finished, limits: Limits) -> bool:
+        return limits.staleness is not None and self._versions.updates_since(group.oldest_version) > limits.staleness
+
+    def _next(self, source: DataSource, limits: Limits) -> _Finished:
+        """Waits for the next finished group. No prompt begins while one waits, so they cannot pile up and get stale."""
+        assert self._stream
+        while True:
+            self._stream.check()
+            if self._finished.empty():
+                self._begin(source, limits.open_groups - len(self._prompts))
+            with contextlib.suppress(queue.Empty):
+                group = self._finished.get(timeout=CHECK_SECONDS)
+                del self._prompts[group.ticket]
+                return group
+
+    def _begin(self, source: DataSource, count: int) -> None:
+        """Begins up to `count` new prompts, and those that an earlier stream has left open."""
+        assert self._stream
+        for _ in range(count):
+            # slime's data source loses its place if one call asks for more prompts than the dataset has.
+            for places in source.get_samples(1):
+                ticket = next(self._tickets)
+                self._prompts[ticket] = places
+                self._unsent.append(ticket)
+        prompts = [(ticket, self._prompts[ticket]) for ticket in self._unsent]
+        self._unsent = []
+        given = [tasks.for_training(self._trainer, self._player.file, places) for _, places in prompts]
+        self._stream.submit(given, functools.partial(self._deliver, prompts))
+
+    def _deliver(self, prompts: list[tuple[int, list[TheirSample]]], index: int, group: Group) -> bool:
+        ticket, places = prompts[index]
+        played = Played(places, group.rows, scored(group.rows))
+        self._finished.put(_Finished(ticket, played, group.versions[0], group.figures))
+        return bool(played.rollouts)
+
+    def _end_stream(self) -> None:
+        """Ends the job, because a job cannot change its engines. The finished groups stay, and the open ones begin again."""
+        assert self._stream
+        self._stream.check()
+        self._stream.close()
+        self._stream = None
+        finished = [self._finished.get() for _ in range(self._finished.qsize())]
+        for group in finished:
+            self._finished.put(group)
+        self._unsent = sorted(self._prompts.keys() - {group.ticket for group in finished})

@@ -1,0 +1,168 @@
+"""Answers the calls of the trainer's rollout function: rounds of training, and evaluations."""
+
+from __future__ import annotations
+
+import os
+import threading
+import urllib.parse
+from collections.abc import Mapping
+from typing import Any
+
+from ...credit import CreditWarning
+from .._jobfile import JobFile, Sampling, refuse, template_keys
+from .._metrics import HAND_OVER, Refills, handing_over
+from .._player import Player
+from .._replaced import warn_of_replaced
+from .._samples import mean_reward, scored
+from .._settings import warn_of_unknown
+from . import engines, tasks
+from .asynchronous import Asynchronous
+from .engines import Engines
+from .rules import SPELLING, for_rewards, sampling, staleness_warnings
+from .samples import Converter, Played, passes_filter
+from .trainer import DataSource, Trainer
+from .versions import Versions
+
+
+class Rounds:
+    """The jobs of one training. Each public method returns what the trainer expects from its rollout function."""
+
+    def __init__(self, trainer: Trainer) -> None:
+        args = trainer.args
+        job = getattr(args, "focus_job", None)
+        refuse(trainer.name, {"name the job: write `focus_job: FILE` into the file of --custom-config-path": not job})
+        program = getattr(args, "focus_program", None)
+        self.trainer = trainer
+        self.args = args
+        self.file = JobFile(args.focus_job, getattr(args, "focus_set", ()), program)
+        refuse(trainer.name, trainer.follow(self.file))
+        out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
+        self.player = Player(self.file, out, program, getattr(args, "focus_workers", None))
+        given = self.file.training(sampling(args)) | template_keys(args.apply_chat_template_kwargs)
+        warn_of_replaced(self.player.warn, self.file, given, SPELLING)
+        warn_of_unknown(self.player.warn, self.file, trainer.releases)
+        # The facts for rewards are read only once, because a change of them would restart the job.
+        self._told = for_rewards(args)
+        self._converter = Converter(trainer, self.file)
+        self._versions = Versions(trainer.update_interval())
+        self._asynchronous: Asynchronous | None = None
+        self._has_trained = False
+        # miles can ask for an evaluation while a round runs. It updates no weights until both have ended.
+        self._one_call = threading.Lock()
+
+    def train(self, number: int, source: DataSource) -> Any:
+        """Generates a round from its own prompts.
+
+        With DAPO's filter, it takes more prompts until enough groups have different rewards.
+        """
+        with self._one_call:
+            keys, version, _ = self._begin_round(number)
+            if version < number and self.trainer.update_interval():
+                self._warn_of_staleness(is_one_version=True)
+            if version < number and not self._has_trained:
+                # A new job takes the saved state of the steps before its first version.
+                self.player.job("train", keys, number)
+            self._has_trained = True
+            kept, metrics = self._play_round(keys, version, source)
+            # The job counts only the updates until a batch ends, and the trainer makes more steps before it trains it.
+            metrics |= {name: value + number - version for name, value in metrics.items() if "/staleness/" in name}
+            return self._output(kept, metrics)
+
+    def train_fully_async(self, number: int, source: DataSource) -> Any:
+        """Makes a round of the groups that end first. The others go on in the next call."""
+        with self._one_call:
+            if not self._asynchronous:
+                self._asynchronous = Asynchronous(self.trainer, self.player, self._versions)
+                self._warn_of_staleness(is_one_version=False)
+            keys, version, found = self._begin_round(number)
+            with self._asynchronous.playing(keys, version):
+                kept, metrics = self._asynchronous.take(number, source, self.trainer.limits(len(found.urls)))
+                return self._output(kept, metrics | {f"focus/{HAND_OVER}": 0.0})
+
+    def evaluate(self, number: int) -> Any:
+        """Generates the datasets of an evaluation. The training's job stays paused, and keeps its open groups."""
+        with self._one_call:
+            found = engines.updated(self.trainer.engine_urls())
+            version = self._versions.of_evaluation(number, found.label)
+            data = {}
+            logged: dict[str, float] = {}
+            for dataset in self.args.eval_datasets:
+                data[dataset.name], metrics = self._evaluate(dataset, found, version)
+                logged |= {f"eval/{dataset.name}/{name}": value for name, value in metrics.items()}
+            return self.trainer.imported.eval_output(data=data, metrics=logged)
+
+    def _begin_round(self, number: int) -> tuple[dict[str, Any], int, Engines]:
+        """Returns the keys of the training's job, the version of the engines' weights, and the engines."""
+        args = self.args
+        found = engines.updated(self.trainer.engine_urls())
+        version = self._versions.of_round(number, found.label)
+        self._tell(None)
+        policy = self.file.served(
+            found.urls, args.hf_checkpoint, args.apply_chat_template_kwargs, args.rollout_max_context_len
+        )
+        return policy | self.file.training(sampling(args)), version, found
+
+    def _play_round(
+        self, keys: Mapping[str, object], version: int, source: DataSource
+    ) -> tuple[list[Played], dict[str, float]]:
+        size, least_spread = self.args.rollout_batch_size, self.trainer.least_spread()
+        asked = size if least_spread is None else self.args.over_sampling_batch_size or size
+        kept: list[Played] = []
+        refills = Refills()
+        while len(kept) < size:
+            given = source.get_samples(asked)
+            played, metrics = self.player.play(
+                self.player.job("train", keys, version),
+                [tasks.for_training(self.trainer, self.file, places) for places in given],
+            )
+            with handing_over(metrics):
+                groups = [Played(places, rows, scored(rows)) for places, rows in zip(given, played)]
+                # This raises if no rollout has a reward. The filter would otherwise ask for more prompts forever.
+                mean_reward([group.rollouts for group in groups])
+                kept += [group for group in groups if passes_filter(group, least_spread)]
+            metrics = refills.merged(metrics, len(played))
+        return kept[:size], metrics
+
+    def _output(self, groups: list[Played], metrics: dict[str, float]) -> Any:
+        with handing_over(metrics):
+            samples = self._converter.batch(groups)
+        return self.trainer.imported.train_output(samples=samples, metrics=metrics)
+
+    def _evaluate(self, dataset: Any, found: Engines, version: int) -> tuple[dict[str, Any], dict[str, float]]:
+        """Returns the results and the metrics of one `EvalDatasetConfig`. That of miles has fewer fields."""
+        args = self.args
+        how = Sampling(
+            dataset.n_samples_per_eval_prompt,
+            dataset.max_response_len,
+            dataset.temperature,
+            dataset.top_p,
+            dataset.top_k,
+        )
+        variables = getattr(dataset, "apply_chat_template_kwargs", None) or args.apply_chat_template_kwargs
+        policy = self.file.served(found.urls, args.hf_checkpoint, variables, args.eval_max_context_len)
+        self._tell(getattr(dataset, "skip_special_tokens", None))
+        name = f"eval-{urllib.parse.quote_plus(dataset.name)}"
+        job = self.player.job(name, policy | self.file.evaluation(how), version)
+        played, metrics = self.player.play(job, tasks.for_evaluation(self.trainer, self.file, dataset))
+        with handing_over(metrics):
+            last = [rows[-1] for group in played for rows in scored(group)]
+            samples = [self._converter.evaluated(index, s) for index, s in enumerate(last)]
+        if not last:
+            raise RuntimeError(
+                f"no rollout of {dataset.name} has a reward: `focus inspect {job.describe()['dir']}` says why"
+            )
+        results = {"rewards": [s.reward for s in last], "truncated": [s.truncated for s in last], "samples": samples}
+        return results, metrics
+
+    def _tell(self, skips: bool | None) -> None:
+        """Tells the job's rewards about the training.
+
+        skips: whether rewards get their texts without special tokens. None takes the setting of the training.
+        """
+        self.player.trainer = self._told | {
+            "skip_special_tokens": self.args.rollout_skip_special_tokens if skips is None else skips
+        }
+
+    def _warn_of_staleness(self, *, is_one_version: bool) -> None:
+        for text in staleness_warnings(self.trainer.name, self.args, self.file, is_one_version=is_one_version):
+            self.player.warn("staleness-uncorrected", text, CreditWarning)

@@ -1,0 +1,86 @@
+"""What the shared code needs to know about slime or a fork of it."""
+
+from __future__ import annotations
+
+import abc
+from argparse import Namespace
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, ClassVar, NamedTuple, Protocol
+
+from .._jobfile import JobFile
+from .._releases import Library
+from .._samples import Sample
+from . import engines, updates
+
+# The trainer's class `Sample`. Its data source gives one for each rollout of a prompt, which is that rollout's place.
+TheirSample = Any
+
+
+class DataSource(Protocol):
+    def get_samples(self, num_samples: int) -> list[list[TheirSample]]: ...
+
+    def add_samples(self, samples: list[list[TheirSample]]) -> None: ...
+
+
+class Imported(NamedTuple):
+    """The trainer's own classes and functions."""
+
+    sample: Callable[..., TheirSample]
+    train_output: Callable[..., Any]
+    eval_output: Callable[..., Any]
+    read_file: Callable[[str], Iterable[Mapping[str, object]]]
+    build_messages: Callable[..., object]
+    load_processor: Callable[..., Any]
+
+
+class Limits(NamedTuple):
+    """The limits of the fully asynchronous mode.
+
+    open_groups: the number of groups that play at the same time.
+    staleness: the most updates of the engines since a group's oldest token. None means no limit.
+    retries: says that the prompt of a stale or failed group goes back to the data source.
+    """
+
+    open_groups: int
+    staleness: int | None = None
+    retries: bool = False
+
+
+class Trainer(abc.ABC):
+    """Describes one trainer with its settings `args`. The methods that have a body say what slime does."""
+
+    name: ClassVar[str]
+    releases: ClassVar[Sequence[Library]]
+    imported: ClassVar[Imported]
+
+    def __init__(self, args: Namespace) -> None:
+        self.args = args
+
+    @abc.abstractmethod
+    def follow(self, file: JobFile) -> dict[str, object]:
+        """Gives the job the trainer's settings for advantages. Returns the problems, for `refuse`."""
+
+    @abc.abstractmethod
+    def limits(self, engine_count: int) -> Limits: ...
+
+    def engine_urls(self) -> list[str]:
+        """Returns the engines behind the router. Each call of the rollout function asks once, while the jobs are paused."""
+        return engines.behind_router(self.name, self.args)
+
+    def update_interval(self) -> int | None:
+        """Returns the steps between two updates of the engines in train_async.py, or None if they get no updates."""
+        if self.args.debug_rollout_only:
+            return None
+        return 1 if getattr(self.args, "release_train", False) else int(self.args.update_weights_interval)
+
+    def least_spread(self) -> float | None:
+        """Returns the deviation of rewards that a group must exceed to be trained, or None without DAPO's filter."""
+        return 1e-6 if self.args.dynamic_sampling_filter_path else None
+
+    def missing(self, rollouts: Sequence[Sequence[Sample]]) -> list[int]:
+        """Returns the number of blank sequences to add to each rollout of a batch."""
+        return updates.missing(self.args, [len(rows) for rows in rollouts])
+
+    def group(self, rollouts: list[list[TheirSample]]) -> list[Any]:
+        """Returns a group in the trainer's shape, from the samples of each of its rollouts."""
+        return [sample for samples in rollouts for sample in samples]

@@ -1,0 +1,76 @@
+"""Stand-ins for the router and the engines of slime and miles. They import neither trainer."""
+
+import http.server
+import json
+import threading
+
+from async_servers import ask
+
+
+class _Local(http.server.ThreadingHTTPServer):
+    """A server on loopback, which runs until the end of its `with` block."""
+
+    request_queue_size = 256
+
+    def __init__(self) -> None:
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
+                status, answer = self.server.answer(self.command, self.path, body or None)
+                self.send_response(status)
+                self.send_header("Content-Length", str(len(answer)))
+                self.end_headers()
+                self.wfile.write(answer)
+
+            do_GET = do_POST
+
+            def log_message(self, *_: object) -> None:
+                pass
+
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.address = f"127.0.0.1:{self.server_port}"
+        self.url = f"http://{self.address}"
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def __exit__(self, *_: object) -> None:
+        self.shutdown()
+        self.server_close()
+
+    def handle_error(self, *_: object) -> None:
+        """A job that closes leaves its connections."""
+
+
+class Router(_Local):
+    """Lists the engines `urls`, as SGLang's router and that of miles do."""
+
+    def __init__(self, urls: list[str]) -> None:
+        self.urls = urls
+        super().__init__()
+
+    def answer(self, method: str, path: str, body: bytes | None) -> tuple[int, bytes]:
+        lists = {"/workers": {"workers": [{"url": url} for url in self.urls]}, "/list_workers": {"urls": self.urls}}
+        return 200, json.dumps(lists[path]).encode()
+
+
+class Engine(_Local):
+    """Shows a server in vLLM's dialect with SGLang's route for the label of the weights.
+
+    Like SGLang, it does not tell whether it is paused, and it has a route for aborts.
+    """
+
+    def __init__(self, behind: str) -> None:
+        self.behind = behind.removeprefix("http://").removesuffix("/v1")
+        super().__init__()
+
+    def label(self, text: object) -> None:
+        body = json.dumps({"new_version": str(text)}).encode()
+        status, answer = ask(self.behind, "POST", "/update_weight_version", body)
+        assert status == 200, answer
+
+    def answer(self, method: str, path: str, body: bytes | None) -> tuple[int, bytes]:
+        if path == "/is_paused":
+            return 404, b"{}"
+        if path != "/model_info":
+            return ask(self.behind, method, path, body)
+        status, answer = ask(self.behind, "GET", "/weight_info")
+        return 200, answer if status == 200 else b'{"weight_version": "default"}'
