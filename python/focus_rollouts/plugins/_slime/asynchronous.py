@@ -74,7 +74,7 @@ class Asynchronous:
         stale: list[_Finished] = []
         while len(trained) < self._trainer.args.rollout_batch_size:
             group = self._next(source, limits)
-            has_failed = not group.played.rollouts
+            has_failed = len(group.played.rollouts) < max(1, self._trainer.least_rollouts())
             if not has_failed and not passes_filter(group.played, self._trainer.least_spread()):
                 continue
             is_stale = not has_failed and self._is_stale(group, limits)

@@ -106,7 +106,9 @@ class Rounds:
         self, keys: Mapping[str, object], version: int, source: DataSource
     ) -> tuple[list[Played], dict[str, float]]:
         size, least_spread = self.args.rollout_batch_size, self.trainer.least_spread()
-        asked = size if least_spread is None else self.args.over_sampling_batch_size or size
+        least_rollouts = self.trainer.least_rollouts()
+        has_filter = least_spread is not None or least_rollouts > 0
+        asked = (self.args.over_sampling_batch_size or size) if has_filter else size
         kept: list[Played] = []
         refills = Refills()
         while len(kept) < size:
@@ -119,7 +121,8 @@ class Rounds:
                 groups = [Played(places, rows, scored(rows)) for places, rows in zip(given, played)]
                 # This raises if no rollout has a reward. The filter would otherwise ask for more prompts forever.
                 mean_reward([group.rollouts for group in groups])
-                kept += [group for group in groups if passes_filter(group, least_spread)]
+                complete = [group for group in groups if len(group.rollouts) >= least_rollouts]
+                kept += [group for group in complete if passes_filter(group, least_spread)]
             metrics = refills.merged(metrics, len(played))
         return kept[:size], metrics
 

@@ -77,6 +77,10 @@ class Trainer(abc.ABC):
         """Returns the deviation of rewards that a group must exceed to be trained, or None without DAPO's filter."""
         return 1e-6 if self.args.dynamic_sampling_filter_path else None
 
+    def least_rollouts(self) -> int:
+        """Returns how many rollouts of a group must have a reward. Another prompt replaces a group with fewer."""
+        return 0
+
     def missing(self, rollouts: Sequence[Sequence[Sample]]) -> list[int]:
         """Returns the number of blank sequences to add to each rollout of a batch."""
         return updates.missing(self.args, [len(rows) for rows in rollouts])
