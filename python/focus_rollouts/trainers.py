@@ -13,7 +13,7 @@ import itertools
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _pictures, _pixels, _replay, _teacher
+from . import _gae, _pictures, _pixels, _replay, _teacher
 from ._large import stored_info
 from ._pictures import refuse_pictures
 from ._warnings import warn
@@ -108,6 +108,28 @@ def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], li
             "and use an advantage estimator that gives all tokens of a sequence the same advantage, such as grpo"
         )
     return [sample.reward for sample in samples], advantages
+
+
+def slime_gae(args: Any, rollout_data: dict[str, Any]) -> None:
+    """Applies the rules of `gae` with λ = `--lambd`, for slime's `--custom-advantage-function-path`.
+
+    slime's own GAE counts observations as steps. The job needs `credit: critic`, so that `slime_advantages` passes on
+    each sequence's `return`.
+
+    args, rollout_data: What slime passes to that function.
+    """
+    from slime.backends.megatron_utils.cp_utils import all_gather_with_cp, slice_log_prob_with_cp
+
+    if not rollout_data.get("values") or args.gamma != 1 or args.kl_coef:
+        raise ValueError("slime_gae needs --advantage-estimator ppo, --gamma 1 and --kl-coef 0: for a KL term, add --use-kl-loss")
+    rollout_data["advantages"], rollout_data["returns"] = [], []
+    columns = (rollout_data[name] for name in ("values", "loss_masks", "rewards", "total_lengths", "response_lengths"))
+    for own, mask, target, *lengths in zip(*columns, strict=True):
+        # With context parallelism, a rank has only its part of the values.
+        values = all_gather_with_cp(own, *lengths).detach().float()
+        found = _gae.of_sequence(mask.cpu(), target, values.cpu(), args.lambd, args.lambd)
+        rollout_data["advantages"].append(slice_log_prob_with_cp(values.new_tensor(found.advantages), *lengths))
+        rollout_data["returns"].append(slice_log_prob_with_cp(values.new_tensor(found.returns), *lengths))
 
 
 def prime_rl(row: Row, env_name: str, seq_len: int | None = None) -> dict[str, Any]:

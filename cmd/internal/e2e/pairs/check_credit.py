@@ -137,6 +137,8 @@ class Group:
         match method_of(self.job):
             case "python":
                 return reward - fmean(self.rewards_below[self.root]) + mark_of(rollout, turn)
+            case "critic":
+                return reward
             case "pairs":
                 return self.of_pair(rollout, turn)
             case "td":

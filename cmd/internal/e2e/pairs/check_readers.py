@@ -265,12 +265,21 @@ def hashes_of_pack(found: Findings, pack: focus_rollouts.Pack) -> list[int]:
     return hashes
 
 
+def check_targets(found: Findings, pack: focus_rollouts.Pack) -> None:
+    """`check_credit` proves that each term has the return of its agent as its advantage. A critic must learn that."""
+    _, returns = pack.gae(pack.old_logprobs)
+    found.need("targets of a critic", abs(returns - pack.advantages).max() < 1e-5)
+    found.met["targets of a critic"] += len(returns)
+
+
 def check_packs(found: Findings, run: Run, folder: Path) -> None:
     """Each term of a pack must see its own prefix, and have the numbers of its row."""
     rows = list(focus_rollouts.Run(folder).rows())
     found.equal("Run.rows", [row["sample_id"] for row in rows], [row["sample_id"] for row in run.rows])
     got: Counter[tuple[float, ...]] = Counter()
     for pack in focus_rollouts.pack(rows, 3000):
+        if run.job.features["credit"] == "critic":
+            check_targets(found, pack)
         before = hashes_of_pack(found, pack)
         hashes = [
             tokens.next_hash(before[at], token) for at, token in zip(pack.predictors.tolist(), pack.targets.tolist())

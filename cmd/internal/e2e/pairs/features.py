@@ -39,7 +39,7 @@ VALUES = {
         "until_solved",
         "python",
     ],
-    "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill", "python"],
+    "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill", "python", "critic"],
     "think": ["none", "drop", "keep", "open"],
     # With logged, the reward that raises has the weight 0.
     "reward": ["own", "sum", "raises", "logged"],
@@ -97,6 +97,7 @@ REFUSED = {
     *between("search=treepo", "segments=no"),
     *between("prefill=yes", "start=column,own"),
     *between("credit=distill", "teacher=no"),
+    *between("credit=critic", "search=" + ",".join(VALUES["search"][1:])),
     *between("value=python", "pictures=yes"),
 }
 # In these pairs one value would do nothing. Without them, it meets the other features in jobs where it acts.

@@ -50,6 +50,7 @@ CREDITS: dict[str, Json] = {
     "all": {"kind": "mistake", "overlong": "mask", "drop_zero_spread": True},
     "distill": {"kind": "combine", "terms": [{"method": "grpo"}, {"method": "distill", "weight": 0.5}]},
     "python": {"kind": "python", "path": "methods.py"},
+    "critic": {"kind": "critic"},
 }
 # The folder in which user/service.py notes its outages.
 OUTAGES = "outages"

@@ -43,6 +43,7 @@ EVENTS = [
     "cuts by a tool in Python",
     "edited replies",
     "episodes",
+    "targets of a critic",
     "typed episodes",
     "typed prefills",
     "exported targets",

@@ -416,6 +416,11 @@ class MethodsTest(ListTest):
                 self.assertIn(check, self.wrong_figures(damage))
 
 
+class CriticTest(ListTest):
+    job_features = features.PLAIN | {"context": "summarize", "credit": "critic"}
+    damages = (("advantage", lambda rows, job: job.keys.update(credit={})),)
+
+
 class QuestionsTest(ListTest):
     job_features = MethodsTest.job_features | {"env": "tools", "context": "python", "episode": "verl"}
     damages = QUESTION_DAMAGES

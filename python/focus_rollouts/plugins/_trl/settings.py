@@ -201,6 +201,7 @@ def follow(args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[
     file.follow_arrays(how, corrected or by_default or "sampling_mask" in file.arrays, None, "")
     return (
         (file.follow_unscaled("scale_rewards='none'") if args.scale_rewards == "none" else {})
+        | file.without_critic("train with verl, slime or miles")
         | _setting_problems(known, args, more, file)
         | {
             f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate": corrected
