@@ -520,6 +520,7 @@ class TRLPluginTest(PluginTest):
             ("vllm_importance_sampling_mode", [TREE], server),
             ("vllm_structured_outputs_regex", [], {"vllm_structured_outputs_regex": "a+"}),
             ("scale_rewards", [], {"scale_rewards": "batch"}),
+            ("nothing would give a baseline", ["credit=critic"], {}),
         ]:
             with self.subTest(config), self.assertRaisesRegex(ValueError, text):
                 self.trainer(set=job, **config)

@@ -47,6 +47,16 @@ func TestAConstantRewardOfAnEnvironmentIsNamed(t *testing.T) {
 	}
 }
 
+func TestGroupsOfOneNeedMoreEvidenceOfAConstantReward(t *testing.T) {
+	for losses, want := range map[int]string{63: "^$", 64: "gave -1 to each of the first 64 rollouts"} {
+		file := walkingJob(t, fmt.Sprintf(`"", -1.0 if next(moves) < %d else 1.0, True`, losses), "credit: critic")
+		sum := ran(t, file, "--out", newDir(t), "--set", "search.size=1", "--set", "tasks.epochs=70", "--set", "run.concurrency=1")
+		assert.Regexp(t, want, warningOf(sum.Notices, notice.EnvRewardConstant))
+		assert.Empty(t, warningOf(sum.Notices, notice.NoAdvantage))
+		assert.Zero(t, sum.Flat, "groups with zero variance")
+	}
+}
+
 func TestTheLimitThatEndsMostRolloutsIsNamed(t *testing.T) {
 	const unpaid, paid = `"On.", 0.0, False`, `"On.", 1.0, False`
 	for name, c := range map[string]struct{ step, keys, want string }{
