@@ -10,6 +10,7 @@ from typing import Any
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
 from .._settings import PART_OF_A_ROLLOUT, Only
+from . import critic
 
 HOOK = "focus_rollouts.trainers.slime_advantages"
 TO_REWARD = "it would have no effect; move it to `reward` of the job"
@@ -37,7 +38,7 @@ LIMITS = [
     ),
     Only("partial_rollout rollout_stop rollout_stop_token_ids eval_min_new_tokens", NOT_SAMPLED),
     Only("apply_chat_template", "focus applies the chat template itself; remove it"),
-    Only("gamma lambd", "the job computes the advantages; set `credit` there", [1]),
+    Only("gamma", "neither the job nor a critic can discount across folds; set it to 1", [1]),
     Only(
         "rewards_normalization",
         "the job compares the rollouts of a task; remove --disable-rewards-normalization",
@@ -89,10 +90,10 @@ def sampling(args: Namespace) -> Sampling:
 
 
 def shared_problems(trainer: str, args: Namespace, file: JobFile) -> dict[str, object]:
-    """Gives the job the trainer's setting for Dr. GRPO. Returns the problems, for `refuse`."""
-    found: dict[str, object] = {}
+    """Gives the job the trainer's setting for Dr. GRPO or a critic. Returns the problems, for `refuse`."""
+    found = critic.follow(args, file)
     # The trainer itself switches grpo_std_normalization off for groups of one rollout.
-    if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1:
+    if args.grpo_std_normalization is False and args.n_samples_per_prompt > 1 and not critic.has_critic(args):
         found |= file.follow_unscaled("--disable-grpo-std-normalization")
     search = file.section("search")
     lacks_teacher = args.opd_type == "sglang" and not all(file.teachers)

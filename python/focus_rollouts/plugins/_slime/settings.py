@@ -11,6 +11,7 @@ from typing import Any
 
 from .._jobfile import JobFile
 from .._settings import PART_OF_A_ROLLOUT, Known, Only, defaults_of_fields
+from .critic import hook_problems
 from .masks import mask_problems
 from .rules import LIMITS, NOT_SAMPLED, TO_REWARD, sampling, shared_problems, spelled
 
@@ -22,7 +23,7 @@ KNOWN = Known(
         n_samples_per_prompt over_sampling_batch_size apply_chat_template_kwargs grpo_std_normalization use_dynamic_batch_size save
         custom_reward_post_process_path custom_config_path eval_prompt_data eval_config eval_input_key eval_label_key eval_tool_key
         n_samples_per_eval_prompt eval_temperature eval_top_p eval_top_k eval_max_response_len eval_max_context_len use_rollout_routing_replay
-        opd_type multimodal_keys rollout_skip_special_tokens update_weights_interval
+        opd_type multimodal_keys rollout_skip_special_tokens update_weights_interval lambd
     """,
     harmless="""
         train_backend debug_rollout_only debug_train_only actor_num_* rollout_num_gpus* num_gpus_per_node colocate offload* distributed_*
@@ -47,10 +48,15 @@ KNOWN = Known(
         Only("dynamic_sampling_filter_path", f"the plug-in follows only {_FILTER}", [_FILTER]),
         Only(
             "advantage_estimator",
-            "the job computes the advantages; set it to grpo, gspo or cispo",
-            ["grpo", "gspo", "cispo"],
+            "the job computes the advantages; set it to grpo, gspo or cispo, or to ppo for a critic",
+            ["grpo", "gspo", "cispo", "ppo"],
         ),
-        Only("advantage_estimator", f"{PART_OF_A_ROLLOUT}; set it to grpo or cispo", ["grpo", "cispo"], "split"),
+        Only(
+            "advantage_estimator",
+            f"{PART_OF_A_ROLLOUT}; set it to grpo, cispo or ppo",
+            ["grpo", "cispo", "ppo"],
+            "split",
+        ),
     ],
 )
 
@@ -120,6 +126,7 @@ def follow(args: Namespace, file: JobFile, flags: Mapping[str, object]) -> dict[
     return (
         found
         | shared_problems("slime", args, file)
+        | hook_problems(args)
         | mask_problems(args)
         | file.follow_arrays(how, has_top_p, args.use_rollout_routing_replay, advice)
         | {"SGLang returns the ids that top-p kept only with top-k: add --rollout-top-k, for example 1024": lacks_top_k}
