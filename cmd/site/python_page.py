@@ -24,7 +24,7 @@ The guides on [jobs](../guides/jobs.md) and on [training](../guides/training.md)
 - Import a name from `focus_rollouts`, unless its section names another module. `Episode`, `Summarize`, `Segments`, `AppendOnly` and `ContextTools` can be imported from both.
 - Code that a job loads from a file can import the modules `context`, `search` and `scoring` even if the package is not installed.
 - `Row` is the type of a training sequence. An attribute `row`, as in `Episode.row`, is a row of your dataset.
-- `help()` also explains what only a trainer calls, such as [the plug-ins](../guides/training.md#verl) for verl and slime.
+- `help()` also explains what only a trainer calls, such as [the plug-ins](../guides/training.md#verl) for verl, slime and miles.
 
 <!-- Made from the docstrings: .ci/generate -->"""
 KEYS = "[Job keys](keys.md) explains each key, with its type and default."

@@ -28,7 +28,8 @@ def installed(**versions):
 
 class ReleasesTest(unittest.TestCase):
     def test_each_plug_in_refuses_an_old_release(self):
-        for name, version in {"trl": "1.9.2", "verl": "0.8.0", "skyrl": "0.2.1", "slime": "0.2.0"}.items():
+        old = {"trl": "1.9.2", "verl": "0.8.0", "skyrl": "0.2.1", "slime": "0.2.0", "miles": "0.0.9"}
+        for name, version in old.items():
             with (
                 self.subTest(name),
                 installed(**{name: version}),
@@ -97,5 +98,5 @@ class ReleasesTest(unittest.TestCase):
         standard = sys.stdlib_module_names | {"annotationlib"}  # since Python 3.14
         declared -= {"cachetools", "fastapi", "uvicorn"}  # verl imports these, but does not require them
         declared -= {"aiohttp", "jaxtyping", "loguru", "orjson", "pybase64", "skyrl-gym", "torchdata"}  # so does SkyRL
-        # slime is not on PyPI.
-        self.assertEqual(imported - standard - {"focus_rollouts"}, declared | {"slime"})
+        # slime and miles are not on PyPI.
+        self.assertEqual(imported - standard - {"focus_rollouts"}, declared | {"slime", "miles"})

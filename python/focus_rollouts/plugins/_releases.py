@@ -34,8 +34,9 @@ TRL = (Library("trl", (1, 20), (1, 20), (1, 21)), Library("transformers", (5, 0)
 VERL = (Library("verl", (0, 9), (0, 9), (0, 10)),)
 SKYRL = (Library("skyrl", (0, 3), (0, 3), (0, 5)),)
 SLIME = (Library("slime", (0, 3), (0, 3), (0, 3)),)
-# The package `slime` on PyPI is another project.
-_INSTALL_SLIME = "pip install git+https://github.com/THUDM/slime@v0.3.1"
+MILES = (Library("miles", (0, 1), (0, 1), (0, 1)),)
+# These trainers are not on PyPI, where the package `slime` is another project.
+_CLONES = {"slime": "THUDM/slime@v0.3.1", "miles": "radixark/miles@31f1ca96"}
 
 
 @contextlib.contextmanager
@@ -74,9 +75,9 @@ def is_at_least(library: Library, release: Minor) -> bool:
 
 
 def _command(libraries: Sequence[Library]) -> str:
-    return (
-        _INSTALL_SLIME if libraries == SLIME else "pip install " + " ".join(f'"{one.requirement}"' for one in libraries)
-    )
+    if clone := _CLONES.get(libraries[0].name):
+        return f"pip install git+https://github.com/{clone}"
+    return "pip install " + " ".join(f'"{one.requirement}"' for one in libraries)
 
 
 def _version(library: Library) -> str:

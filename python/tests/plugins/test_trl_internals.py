@@ -35,7 +35,7 @@ class InternalsTest(ScriptTest):
         private = {name for owner in owners for name in dir(owner) if name.startswith("_") and not name.endswith("__")}
         private = private - set(dir(theirs.model.lm_head)) | {"an inner module"}  # those are torch's
         files = [path.relative_to(PACKAGE).as_posix() for path in PACKAGE.rglob("*.py")]
-        files = [file for file in files if not any(other in file for other in ("verl", "skyrl", "slime"))]
+        files = [file for file in files if not any(other in file for other in ("verl", "skyrl", "slime", "miles"))]
         users = {file: used for file in files if (used := private.intersection(foreign_names(file)))}
         self.assertIn("_tokenizer", users.pop("plugins/_trl/internals.py"))
         self.assertEqual(users, {"_attention.py": {"_attn_implementation"}})

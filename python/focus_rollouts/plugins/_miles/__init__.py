@@ -1,0 +1,1 @@
+"""The private parts of the plug-in for miles, whose public names are in `plugins.miles`."""

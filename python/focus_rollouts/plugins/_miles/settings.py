@@ -1,0 +1,175 @@
+"""The flags of miles 0.1.0, and what they mean for the job."""
+
+from __future__ import annotations
+
+import importlib.util
+import pathlib
+import re
+from argparse import ArgumentParser, Namespace
+from collections.abc import Mapping, Sequence
+from typing import Any, NoReturn
+
+from .._jobfile import JobFile
+from .._settings import PART_OF_A_ROLLOUT, Known, Only, defaults_of_fields
+from .._slime.rules import LIMITS, NOT_SAMPLED, TO_REWARD, sampling, shared_problems, spelled
+from .updates import split_problems
+
+_FILTERS = "miles.rollout.filter_hub.dynamic_sampling_filters"
+SPREAD_FILTER = f"{_FILTERS}.check_reward_nonzero_std"
+FAILURE_FILTER = f"{_FILTERS}.check_no_aborted"
+
+KNOWN = Known(
+    followed="""
+        hf_checkpoint rollout_function_path rollout_temperature rollout_top_p rollout_top_k rollout_max_context_len
+        rollout_max_response_len rollout_batch_size n_samples_per_prompt over_sampling_batch_size
+        apply_chat_template_kwargs grpo_std_normalization use_dynamic_batch_size save custom_reward_post_process_path
+        custom_config_path eval_prompt_data eval_config eval_input_key eval_label_key eval_tool_key
+        n_samples_per_eval_prompt eval_temperature eval_top_p eval_top_k eval_max_response_len eval_max_context_len
+        use_rollout_routing_replay opd_type multimodal_keys rollout_skip_special_tokens use_miles_router
+        pause_generation_mode max_weight_staleness async_max_concurrent_samples async_unused_samples_handler
+        train_backend indep_dp delay_split_train_data_by_dp update_weights_interval debug_skip_weight_update
+    """,
+    harmless="""
+        actor_num_* critic_* rollout_num_gpus* num_gpus_per_node colocate offload* stream_optimizer_state_* distributed_*
+        qkv_format linear_attention_backend miles_dsa_topk_backend dsa_attention_backend true_on_policy_mode
+        train_env_vars train_memory_margin_bytes rematerialize_param_from_master_weight megatron_to_hf_mode
+        extra_high_precision_layers_* custom_model_provider_path recompute_loss_function log_probs_* allgather_cp
+        low_memory_resume mfu_peak_tflops model_name freeze_indexer padded_vocab_size data_pad_size_multiplier
+
+        rollout_max_prompt_len rollout_shuffle rollout_seed rollout_submission_granularity async_data_buffer_capacity_factor
+        mask_offpolicy_in_partial_rollout custom_*rollout_log_function_path buffer_filter_path keep_old_actor
+        rollout_data_postprocess_path custom_convert_samples_to_train_data_path object_store_backend mooncake_*
+        pin_rollout_manager_to_head rollout_external rollout_external_engine_addrs update_weight_* p2p_transfer_*
+        custom_update_weight_post_write_path miles_router_* http_proxy use_distributed_post session_*
+        fetch_trajectory_retry_times min_batch_collection_ratio rollout_task_type loss_mask_type
+
+        use_fault_tolerance ft_components rollout_health_check_* control_server_port mini_ft_controller_*
+
+        num_rollout num_epoch rollout_global_dataset data_source_path prompt_data input_key label_key metadata_key
+        tool_key start_rollout_id global_batch_size num_steps_per_rollout micro_batch_size balance_*
+        max_tokens_per_gpu allow_partial_train_step disable_rollout_trim_samples
+
+        eval_function_path eval_interval skip_eval_before_train eval_max_prompt_len eval_num_gpus_per_engine
+        eval_hf_dir eval_max_in_flight eval_overflow_policy eval_keep_snapshots
+
+        ref_* load save_* async_save no_save_optim seed clip_grad calculate_per_token_loss lr num_critic_only_steps
+        eps_clip* value_clip kl_coef loss_type custom_loss_function_path kl_loss_* use_kl_loss use_unbiased_kl
+        compute_advantages_and_returns entropy_coef observe_training_entropy normalize_advantages use_rollout_entropy
+        get_mismatch_metrics reset_optimizer_states use_rollout_logprobs skip_actor_forward_only use_tis tis_clip*
+        custom_tis_function_path custom_pg_loss_reducer_function_path use_routing_replay use_indexer_replay use_opsm
+        opsm_delta custom_megatron_* mtp_* enable_mtp_training
+
+        use_opd opd_kl_coef opd_teacher_load opd_teacher_ckpt_step opd_teacher_key opd_top_k_strategy
+        opd_reward_weight_mode opd_topk_per_position
+
+        lora_alpha lora_dropout lora_type lora_sync_from_tensor lora_base_cpu_backup lora_train_only target_modules
+        exclude_modules experts_shared_outer_loras multi_lora_* sglang_lora_use_virtual_experts
+
+        use_wandb wandb_* use_mlflow mlflow_* use_tensorboard tb_* use_prometheus prometheus_* log_multi_turn
+        log_correct_samples env_report
+
+        debug_rollout_only debug_train_only debug_disable_optimizer debug_exit_after_rollout
+        debug_deterministic_collective load_debug_rollout_data* dump_details dumper_* memory_* profile_target check_*
+        enable_event_analyzer enable_witness witness_buffer_size ci_*
+    """,
+    limited=[
+        *LIMITS,
+        Only(
+            "fully_async",
+            "it chooses miles' own rollout function; remove it, and set --rollout-function-path to "
+            "focus_rollouts.plugins.miles.generate_rollout_fully_async",
+        ),
+        Only("custom_async_data_buffer_path", "focus keeps the finished groups itself; remove it"),
+        Only(
+            "dynamic_sampling_filter_path",
+            f"the plug-in follows only {SPREAD_FILTER} and {FAILURE_FILTER}",
+            [SPREAD_FILTER, FAILURE_FILTER],
+        ),
+        Only("advantage_estimator", "the job computes the advantages; set it to grpo or gspo", ["grpo", "gspo"]),
+        Only("advantage_estimator", f"{PART_OF_A_ROLLOUT}; set it to grpo", ["grpo"], "split"),
+        Only("use_session_server", "focus records the calls of an agent program itself; remove it"),
+        Only("tito_model", "focus keeps the tokens of a conversation itself; remove it", ["default"]),
+        Only("chat_template_path", "focus reads the chat template in the folder of --hf-checkpoint; put it there"),
+        Only("recompute_logprobs_via_prefill", "focus stores the logprobs with which it has sampled; remove it"),
+        Only("use_rollout_indexer_replay", "focus does not record the choices of an indexer; remove it"),
+        Only(
+            "lora_rank lora_adapter_path multi_lora_n_adapters",
+            "focus would sample from the model without the adapter; train all weights",
+        ),
+        Only("opd_teacher_urls", "the job asks the teacher; give each of its sources the key `teacher`"),
+        Only("opd_log_prob_top_k", "the plug-in passes on only the teacher's logprob of the sampled token; remove it"),
+        Only("eval_num_gpus", "focus evaluates on the engines of the training; remove it"),
+        Only("prefill_num_servers", "focus calls the engines itself; do not separate prefill from decode"),
+        Only(
+            "use_dynamic_global_batch_size",
+            "miles fails with it if samples name their rollouts; for one update, set --num-steps-per-rollout 1",
+        ),
+    ],
+)
+
+KNOWN_OF_EVALUATION = Known(
+    followed="""
+        name path input_key label_key tool_key metadata_key metadata_overrides n_samples_per_eval_prompt temperature
+        top_p top_k max_response_len
+    """,
+    harmless="",
+    limited=[
+        Only("rm_type", TO_REWARD),
+        Only("custom_generate_function_path", "it would have no effect; move it to `env` of the job"),
+        Only("stop stop_token_ids min_new_tokens", NOT_SAMPLED),
+    ],
+)
+
+
+def flags_of(args: Namespace) -> dict[str, Any]:
+    """Returns the values of miles' own flags, without those of Megatron, FSDP and SGLang.
+
+    It finds their names in miles' source, because miles' parser adds the flags of those libraries too.
+    """
+    spec = importlib.util.find_spec("miles.utils.arguments")
+    assert spec and spec.origin
+    source = pathlib.Path(spec.origin).read_text(encoding="utf-8")
+    # Messages in that file name Megatron's flags too, so only the calls that add a flag count.
+    found = re.findall(r'(?:add_argument\(\s*"--|reset_arg\(\s*parser,\s*"--|dest=")([\w-]+)"', source)
+    names = {name.replace("-", "_") for name in found}
+    return {name: value for name, value in vars(args).items() if name in names}
+
+
+class _QuietParser(ArgumentParser):
+    """miles tries its parser on the command line of this process, which is Ray's, and goes on if that fails."""
+
+    def error(self, message: str) -> NoReturn:
+        raise SystemExit(message)
+
+
+def _defaults_of_flags(names: Sequence[str]) -> dict[str, object]:
+    """Returns the defaults of miles' parser, or none if this process lacks a library that the parser imports."""
+    try:
+        from miles.utils.arguments import get_miles_extra_args_provider
+    except ImportError:
+        return {}
+    parser = get_miles_extra_args_provider()(_QuietParser())
+    # `get_default` also returns None for a flag of another parser.
+    return {action.dest: parser.get_default(action.dest) for action in parser._actions if action.dest in names}
+
+
+def _defaults_of_evaluation(_: Sequence[str]) -> dict[str, object]:
+    from miles.utils.eval_config import EvalDatasetConfig
+
+    return defaults_of_fields(EvalDatasetConfig)
+
+
+def follow(args: Namespace, file: JobFile, flags: Mapping[str, object]) -> dict[str, object]:
+    """Gives the job miles' settings for advantages. Returns the problems, for `refuse`. It works without miles.
+
+    flags: the values of miles' own flags, as `flags_of` returns them.
+    """
+    found = KNOWN.problems(flags, file, _defaults_of_flags, spelled)
+    for dataset in args.eval_datasets or ():
+        found |= KNOWN_OF_EVALUATION.problems(
+            vars(dataset), file, _defaults_of_evaluation, "{} of an evaluation".format
+        )
+    found |= shared_problems("miles", args, file)
+    found |= split_problems(args, has_parts=file.split, has_pictures=False)
+    # miles' loss takes the logprobs over the whole vocabulary, also with top-p.
+    return found | file.follow_arrays(sampling(args), False, args.use_rollout_routing_replay, "remove it from `arrays`")

@@ -1,0 +1,35 @@
+"""Refuses the batches for which miles would break the rules of `_updates`.
+
+miles has two ways to divide a batch. Its schedule deals whole rollouts to updates, as slime's does. Its older split
+counts training sequences, so folds would add updates and divide rollouts among them.
+"""
+
+from __future__ import annotations
+
+from argparse import Namespace
+
+from .._settings import PART_OF_A_ROLLOUT
+
+
+def split_problems(args: Namespace, *, has_parts: bool, has_pictures: bool) -> dict[str, object]:
+    """Returns the problems of a batch, for `refuse`.
+
+    has_parts: says that a rollout has several training sequences.
+    """
+    causes = {
+        "--train-backend fsdp": args.train_backend != "megatron",
+        "--indep-dp": args.indep_dp,
+        "--delay-split-train-data-by-dp": args.delay_split_train_data_by_dp,
+        "images": has_pictures,
+    }
+    cause = " and ".join(name for name, holds in causes.items() if holds)
+    if not cause:
+        return {}
+    # miles cuts off the rest of a batch only if its samples do not name their rollouts.
+    rest = args.rollout_batch_size * args.n_samples_per_prompt % args.global_batch_size
+    return {
+        f"with {cause}, miles counts each training sequence as a rollout, but {PART_OF_A_ROLLOUT}: "
+        "train without that, or use a job without folds and sub-agents that has `policy.history: keep`": has_parts,
+        f"with {cause}, miles needs whole updates: make --global-batch-size divide "
+        "--rollout-batch-size times --n-samples-per-prompt": rest,
+    }

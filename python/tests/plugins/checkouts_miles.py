@@ -1,0 +1,163 @@
+"""miles' own parser and train.py with the plug-in. It needs a clone, so CI does not run this; see docs/development.md."""
+
+import argparse
+import dataclasses
+import json
+import statistics
+from unittest import mock
+
+import miles_on_cpu
+import numpy
+from contract import ENTROPY, JOBS, KL, SIZE, Bigrams, Contract, every
+from focus_rollouts.plugins import miles as plugin
+from focus_rollouts.plugins._miles import settings
+from focus_rollouts.plugins._slime.rules import HOOK
+from miles.ray.rollout.train_data_conversion import _post_process_rewards
+from miles.utils.eval_config import EvalDatasetConfig
+from miles.utils.types import Sample
+from plugged import BROKEN, FOLDS, MODEL, TASKS, PluginTest, by_rollout, mean_reward
+from slime_servers import Engine, Router
+
+RANKS = 8
+
+
+class MilesTest(PluginTest):
+    def arguments(self, job, *line, tasks=TASKS, function="generate_rollout"):
+        data, own = self.dir / "tasks.jsonl", self.dir / "focus.yaml"
+        rows = ({"text": task["prompt"], "metadata": {"data_source": task["data_source"]}} for task in tasks)
+        data.write_text("\n".join(map(json.dumps, rows)))
+        own.write_text(json.dumps({"focus_job": str(self.job), "focus_set": list(job)}))
+        return miles_on_cpu.parsed(
+            f"--rollout-function-path={plugin.__name__}.{function}",
+            f"--custom-reward-post-process-path={HOOK}",
+            f"--custom-config-path={own}",
+            *(f"--{name}={self.dir}" for name in ("save", "load", "ref-load")),
+            f"--hf-checkpoint={MODEL}",
+            f"--prompt-data={data}",
+            "--input-key=text",
+            f"--rollout-batch-size={len(TASKS)}",
+            f"--n-samples-per-prompt={SIZE}",
+            "--num-steps-per-rollout=1",
+            "--num-rollout=1",
+            "--rollout-max-response-len=12",
+            *line,
+        )
+
+    def run_script(self, script, args, workers):
+        """Returns what miles has logged."""
+        logs = []
+        with Router([workers.engines.url]) as router:
+            try:
+                miles_on_cpu.train(script, args, workers, router.server_port, logs)
+            finally:
+                while plugin._started:
+                    plugin._started.popitem()[1].player.close()
+        return logs
+
+    def train_colocated(self, args, model=None, ranks=RANKS):
+        """Runs train.py with an engine that takes only the label of the weights. Returns the workers and the logs."""
+        engine = self.enterContext(Engine(self.serve()))
+        engine.load = lambda label, _: engine.label(label)
+        workers = miles_on_cpu.Workers(model or Bigrams(), engine, ranks)
+        return workers, self.run_script("train.py", args, workers)
+
+
+class MilesContractTest(Contract, MilesTest):
+    usual = every(JOBS.keys() - {"tree"}, ["rollouts"], ["penalties"])
+    further = ()
+
+    def run_batch(self, case, settings, folder):
+        self.model = Bigrams()
+        args = self.arguments(
+            settings,
+            f"--hf-checkpoint={folder}",
+            f"--num-steps-per-rollout={case.updates}",
+            # Both kinds of micro-batches run. With 32 tokens, no two sequences share one.
+            *(
+                ["--use-dynamic-batch-size", "--max-tokens-per-gpu=32"]
+                if case.updates == 2
+                else ["--micro-batch-size=2"]
+            ),
+            *["--use-kl-loss", "--kl-loss-type=k3", f"--kl-loss-coef={KL}", f"--entropy-coef={ENTROPY}"],
+        )
+        workers, _ = self.train_colocated(args, self.model)
+        [reward] = workers.rewards
+        return workers.updates, reward
+
+
+class MilesPluginTest(MilesTest):
+    def test_failures_folds_and_evaluations_over_two_steps(self):
+        line = ["--num-rollout=2", "--eval-interval=1", "--eval-prompt-data", "test", self.dir / "tasks.jsonl"]
+        args = self.arguments(FOLDS, *line, "--use-miles-router", tasks=[*TASKS[:3], BROKEN])
+        workers, logs = self.train_colocated(args)
+        self.assertEqual(len(workers.updates), 2)
+        self.assert_played(self.rows(), {0, 1}, 1.0, rollouts=2 * 3 * SIZE)  # the broken task has no rows
+        held_out = self.rows("eval-test-1")
+        self.assert_played(held_out, {0, 1, 2}, 1.0)
+        for version, log in enumerate(log for log in logs if "eval/test" in log):
+            own = [row for row in held_out if str(version) in row["span_version"]]
+            self.assertAlmostEqual(log["eval/test"], mean_reward(own))
+        self.assertEqual(version, 2)
+
+    def test_fsdp_makes_the_same_updates_from_plain_groups(self):
+        updates = {}
+        for backend in "megatron", "fsdp":
+            args = self.arguments([], f"--train-backend={backend}", "--num-steps-per-rollout=2")
+            updates[backend] = self.train_colocated(args, ranks=2)[0].updates
+        self.assertEqual(len(updates["fsdp"]), 2)
+        for one, other in zip(*updates.values(), strict=True):
+            self.assertCountEqual(one.sequences, other.sequences)
+            self.assertLess(float((one.gradient - other.gradient).norm() / one.gradient.norm()), 1e-4)
+
+    def test_folds_are_refused_where_they_would_add_updates(self):
+        args = self.arguments(FOLDS, "--train-backend=fsdp")
+        with self.assertRaisesRegex(ValueError, "with --train-backend fsdp, miles counts each training sequence"):
+            self.train_colocated(args)
+        with (
+            mock.patch.object(settings, "split_problems", return_value={}),
+            mock.patch("focus_rollouts.plugins._miles.trainer.split_problems", return_value={}),
+        ):
+            self.assertGreater(len(self.train_colocated(args)[0].updates), 1)
+
+    def test_a_dynamic_global_batch_is_refused_because_miles_would_fail(self):
+        args = self.arguments(
+            [], "--use-dynamic-global-batch-size", "--use-dynamic-batch-size", "--max-tokens-per-gpu=99"
+        )
+        with self.assertRaisesRegex(ValueError, "--use-dynamic-global-batch-size is True"):
+            self.train_colocated(args)
+        with (
+            mock.patch("focus_rollouts.plugins._miles.trainer.follow", return_value={}),
+            self.assertRaises(AssertionError),
+        ):
+            self.train_colocated(args)
+
+    def test_the_advantages_are_those_of_miles(self):
+        for number, line in enumerate([[], ["--disable-grpo-std-normalization"]], start=1):
+            args = self.arguments([], *line)
+            self.train_colocated(args)
+            groups = by_rollout(self.rows(f"train-{number}"))
+            self.assertGreater(max(statistics.pstdev(one[0] for one in group) for group in groups), 0)
+            for group in groups:
+                rewards, _, got = zip(*group)
+                theirs = _post_process_rewards(args, [Sample(reward=one) for one in rewards], None)[1]
+                numpy.testing.assert_allclose(got, theirs, atol=1e-4)
+
+    def test_every_flag_of_miles_is_in_a_list(self):
+        with mock.patch("sys.argv", ["train.py", "--rollout-batch-size=1"]):
+            parser = miles_on_cpu.arguments.get_miles_extra_args_provider()(argparse.ArgumentParser())
+            args = parser.parse_args(namespace=argparse.Namespace(hidden_dropout=0.0))
+        flags = settings.flags_of(args)
+        others = ("hidden_dropout", "sglang_", "dashboard_", "use_miles_dashboard", "trainer_heartbeat_checker_")
+        self.assertEqual([name for name in vars(args).keys() - flags if not name.startswith(others)], [])
+        self.assertEqual(settings.KNOWN.unknown(list(flags)), [])
+        self.assertEqual(settings.KNOWN_OF_EVALUATION.unknown(list(vars(EvalDatasetConfig("a", "b")))), [])
+
+    def test_a_new_flag_passes_only_with_the_default_of_miles(self):
+        older = dataclasses.replace(settings.KNOWN, harmless=settings.KNOWN.harmless.replace(" rollout_seed ", " "))
+        self.enterContext(mock.patch.object(settings, "KNOWN", older))
+        self.enterContext(mock.patch.dict(plugin._started))
+
+        def start(line):
+            plugin._rounds(self.arguments([], *line))
+
+        self.assert_only_its_default_passes(start, [], [["--rollout-seed=1"]], "miles.*", "--rollout-seed")

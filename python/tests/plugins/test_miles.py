@@ -1,0 +1,233 @@
+"""What the plug-in does for miles and not for slime. checkouts_miles*.py check it with a clone of miles."""
+
+import dataclasses
+import enum
+import itertools
+from argparse import Namespace
+from types import SimpleNamespace
+from unittest import mock
+
+from focus_rollouts import JobError
+from focus_rollouts.plugins._jobfile import JobFile
+from focus_rollouts.plugins._miles import trainer
+from focus_rollouts.plugins._miles.settings import FAILURE_FILTER, SPREAD_FILTER, follow
+from focus_rollouts.plugins._samples import blank
+from focus_rollouts.plugins._slime.rounds import Rounds
+from focus_rollouts.plugins._slime.rules import HOOK
+from focus_rollouts.plugins._slime.trainer import Imported, Limits
+from plugged import FOLDS, MODEL, TASKS, PluginTest
+from slime_servers import Engine, Router
+
+FLAGS = {
+    "hf_checkpoint": MODEL,
+    "custom_reward_post_process_path": HOOK,
+    "train_backend": "megatron",
+    "rollout_batch_size": 2,
+    "n_samples_per_prompt": 4,
+    "global_batch_size": 8,
+    "actor_num_nodes": 1,
+    "actor_num_gpus_per_node": 2,
+    "use_dynamic_batch_size": True,
+    "rollout_max_response_len": 12,
+    "rollout_temperature": 1.0,
+    "rollout_top_p": 1.0,
+    "update_weights_interval": 1,
+    "use_tis": True,
+}
+# One rollout of the first task fails, whatever it replies.
+FAILS_ONCE = """
+import os
+
+def compute_score(data_source, solution_str):
+    if data_source == "first":
+        try:
+            os.mkdir(__file__ + ".failed")
+        except FileExistsError:
+            return 1.0
+        raise ValueError("the sandbox has died")
+    return 0.0
+"""
+
+
+class Flags(Namespace):
+    def __getattr__(self, name):
+        if name.startswith("focus_"):
+            raise AttributeError(name)
+
+
+@dataclasses.dataclass
+class Place:
+    """The fields of miles' `Sample` that the plug-in uses."""
+
+    Status = enum.Enum("Status", "COMPLETED TRUNCATED")
+    index: int
+    prompt: object
+    metadata: dict
+    label: object = None
+    tokens: object = None
+    response_length: object = None
+    loss_mask: object = None
+    rollout_log_probs: object = None
+    reward: object = None
+    status: object = None
+    rollout_id: object = None
+
+
+class Source:
+    def __init__(self):
+        self.numbers, self.returned = itertools.count(), []
+
+    def get_samples(self, count):
+        return [
+            [Place(4 * n + i, TASKS[n % 4]["prompt"], {"data_source": "later" if n else "first"}) for i in range(4)]
+            for n in itertools.islice(self.numbers, count)
+        ]
+
+    def add_samples(self, groups):
+        self.returned += groups
+
+
+class WithoutMiles(trainer.Miles):
+    imported = Imported(Place, SimpleNamespace, SimpleNamespace, None, None, None)
+
+    def follow(self, file):
+        return follow(self.args, file, {})
+
+
+class Caching(Engine):
+    """An engine that refuses to empty its cache so many times."""
+
+    def __init__(self, behind, refusals=0):
+        self.refusals, self.flushes = refusals, 0
+        super().__init__(behind)
+
+    def answer(self, method, path, body):
+        if path != "/flush_cache":
+            return super().answer(method, path, body)
+        self.refusals -= 1
+        self.flushes += self.refusals < 0
+        return (200, b"Cache flushed.") if self.refusals < 0 else (400, b"There are running requests.")
+
+
+def miles(**flags):
+    return WithoutMiles(Flags(**FLAGS | flags))
+
+
+class SettingsTest(PluginTest):
+    def problems(self, *job, **flags):
+        found = follow(Flags(**FLAGS | flags), JobFile(self.job, job), FLAGS | flags)
+        return "\n".join(text for text, holds in found.items() if holds)
+
+    def test_folds_need_the_schedule_by_rollouts(self):
+        self.assertEqual(self.problems(*FOLDS), "")
+        for flags, named in [
+            ({"train_backend": "fsdp"}, "--train-backend fsdp"),
+            ({"indep_dp": True}, "--indep-dp"),
+            ({"delay_split_train_data_by_dp": True}, "--delay-split-train-data-by-dp"),
+        ]:
+            with self.subTest(named):
+                self.assertEqual(self.problems(**flags), "")
+                self.assertRegex(self.problems(*FOLDS, **flags), f"^with {named}, miles counts each training sequence")
+                self.assertIn("needs whole updates", self.problems(**flags, global_batch_size=6))
+        self.assertEqual(self.problems(global_batch_size=6), "")
+
+    def test_a_flag_that_would_change_the_rows_unseen_is_named(self):
+        for name, value in {
+            "fully_async": True,
+            "lora_rank": 8,
+            "chat_template_path": "fixed.jinja",
+            "use_rollout_indexer_replay": True,
+            "opd_log_prob_top_k": 16,
+            "dynamic_sampling_filter_path": "mine.keep",
+            "advantage_estimator": "reinforce_plus_plus",
+        }.items():
+            with self.subTest(name):
+                self.assertRegex(self.problems(**{name: value}), f"^--{name.replace('_', '-')} is ")
+
+    def test_a_loss_over_sequences_is_refused_only_with_folds(self):
+        self.assertEqual(self.problems(advantage_estimator="gspo"), "")
+        self.assertIn("only a part of a rollout", self.problems(*FOLDS, advantage_estimator="gspo"))
+
+    def test_the_job_records_experts_but_no_sampling_masks(self):
+        file = JobFile(self.job)
+        follow(Flags(**FLAGS | {"rollout_top_p": 0.9, "use_rollout_routing_replay": True}), file, {})
+        self.assertEqual(file.arrays, ["routed_experts"])
+        self.assertIn("would not use the sampling mask", self.problems("arrays=[sampling_mask]", rollout_top_p=0.9))
+
+    def test_a_batch_with_images_and_parts_of_rollouts_is_refused(self):
+        text = blank()
+        shown = dataclasses.replace(text, pictures=[{"start": 0, "length": 1}])
+        self.assertEqual(miles().missing([[text, text]] + [[text]] * 7), [1] + [0] * 7)
+        self.assertEqual(miles().missing([[shown]] + [[text]] * 7), [0] * 8)
+        with self.assertRaisesRegex(ValueError, "with images, miles counts"):
+            miles().missing([[text, text], [shown]] + [[text]] * 6)
+
+    def test_the_limits_of_the_fully_asynchronous_mode(self):
+        self.assertEqual(miles(async_unused_samples_handler="drop").limits(3), Limits(2, None, False))
+        flags = {"async_max_concurrent_samples": 23, "max_weight_staleness": 0, "async_unused_samples_handler": "retry"}
+        self.assertEqual(miles(**flags).limits(3), Limits(5, 0, True))
+
+    def test_each_filter_has_its_own_rule(self):
+        for path, rule in {None: (None, 0), SPREAD_FILTER: (1e-8, 0), FAILURE_FILTER: (None, 4)}.items():
+            one = miles(dynamic_sampling_filter_path=path)
+            self.assertEqual((one.least_spread(), one.least_rollouts()), rule)
+
+    def test_engines_without_updates_have_no_interval(self):
+        self.assertEqual(miles(update_weights_interval=2).update_interval(), 2)
+        self.assertIsNone(miles(debug_skip_weight_update=True).update_interval())
+
+
+class EnginesTest(PluginTest):
+    def behind_router(self, refusals=0, **flags):
+        self.engine = self.enterContext(Caching(self.serve(), refusals))
+        self.engine.label(1)
+        self.router = self.enterContext(Router([self.engine.url]))
+        return miles(sglang_router_ip="127.0.0.1", sglang_router_port=self.router.server_port, **flags)
+
+    def rounds(self, *job, **flags):
+        rounds = Rounds(self.behind_router(focus_job=self.job, focus_set=job, save=self.dir, **flags))
+        self.addCleanup(rounds.player.close)
+        return rounds
+
+    def test_its_own_router_has_only_a_list_of_urls(self):
+        one = self.behind_router(use_miles_router=True)
+        with mock.patch.object(self.router, "answer", wraps=self.router.answer) as answer:
+            self.assertEqual(one.engine_urls(), [self.engine.url])
+        answer.assert_called_once_with("GET", "/list_workers", None)
+        self.assertEqual(self.engine.flushes, 0)
+
+    def test_a_cache_that_an_update_has_left_is_emptied_once(self):
+        one = self.behind_router(refusals=2, pause_generation_mode="in_place")
+        self.enterContext(mock.patch.object(trainer, "time"))
+        for label, flushes in (1, 1), (1, 1), (2, 2):
+            self.engine.label(label)
+            self.assertEqual((one.engine_urls(), self.engine.flushes), ([self.engine.url], flushes))
+        self.engine.label(3)
+        self.engine.refusals = trainer.FLUSH_TRIES
+        with self.assertRaisesRegex(JobError, "refuses /flush_cache"):
+            one.engine_urls()
+
+    def test_a_group_has_one_entry_for_each_rollout(self):
+        groups = self.rounds(*FOLDS).train(0, Source()).samples
+        ids = [[{sample.rollout_id for sample in entry} for entry in group] for group in groups]
+        self.assertEqual(ids, [[{0}, {1}, {2}, {3}], [{4}, {5}, {6}, {7}]])
+        self.assertGreater(max(len(entry) for group in groups for entry in group), 1)
+
+    def trained_prompts(self, mode, **flags):
+        """Returns the numbers of the trained prompts and of the returned ones, when a rollout of prompt 0 fails."""
+        (self.dir / "reward.py").write_text(FAILS_ONCE)
+        source = Source()
+        rounds = self.rounds("run.retries=-1", async_max_concurrent_samples=4, **flags)
+        groups = getattr(rounds, mode)(0, source).samples
+        self.assertEqual(list(map(len, groups)), [4, 4])
+        return [group[0][0].index // 4 for group in groups], [group[0].index // 4 for group in source.returned]
+
+    def test_a_blank_sequence_replaces_a_failed_rollout(self):
+        self.assertEqual(self.trained_prompts("train_fully_async"), ([0, 1], []))
+
+    def test_the_filter_of_failures_replaces_its_group(self):
+        self.assertEqual(self.trained_prompts("train", dynamic_sampling_filter_path=FAILURE_FILTER), ([1, 2], []))
+
+    def test_the_fully_asynchronous_mode_returns_the_prompt_of_such_a_group(self):
+        flags = {"dynamic_sampling_filter_path": FAILURE_FILTER, "async_unused_samples_handler": "retry"}
+        self.assertEqual(self.trained_prompts("train_fully_async", **flags), ([1, 2], [0]))
