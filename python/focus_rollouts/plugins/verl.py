@@ -3,6 +3,8 @@
 +actor_rollout_ref.rollout.agent.agent_loop_manager_class=focus_rollouts.plugins.verl.FocusManager
 algorithm.adv_estimator=focus
 +focus.job=job.yaml
+
+With `algorithm.adv_estimator=gae`, verl trains its own critic.
 """
 
 from __future__ import annotations

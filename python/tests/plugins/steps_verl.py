@@ -44,6 +44,27 @@ def overrides(case: Case, folder: str) -> list[str]:
     return [f"actor_rollout_ref.{name}={value}" for name, value in settings.items()]
 
 
+def fit_one_step(trainer, ranks: Ranks) -> dict[str, float]:
+    """Returns the metrics that verl has logged."""
+    vars(trainer).update(
+        global_steps=0,
+        total_training_steps=1,
+        steps_per_epoch=1,
+        actor_rollout_wg=ranks,
+        ref_policy_wg=ranks,
+        ref_in_actor=False,
+        checkpoint_manager=mock.Mock(**{"update_weights.return_value": None}),
+        _shutdown_dump_executor=mock.Mock(),
+        _get_n_gpus_for_throughput=lambda: RANKS,
+    )
+    with (
+        contextlib.closing(trainer.agent_loop_manager._player),
+        mock.patch("verl.trainer.ppo.v1.trainer_base.Tracking"),
+    ):
+        trainer.fit(trainer.agent_loop_manager)
+    return trainer.logger.log.call_args.kwargs["data"]
+
+
 class VerlContractTest(Contract, VerlTrainerTest):
     tasks = TASKS
     usual = (Case("groups", 2, "tokens"), Case("folds", 1, "sums"), Case("tree", 2, "tokens", "penalties"))
@@ -61,22 +82,6 @@ class VerlContractTest(Contract, VerlTrainerTest):
         OmegaConf.resolve(trainer.config)
         ranks = Ranks(trainer.config.actor_rollout_ref, self.queue, self.dir)
         self.addCleanup(ranks.close)
-        vars(trainer).update(
-            global_steps=0,
-            total_training_steps=1,
-            steps_per_epoch=1,
-            actor_rollout_wg=ranks,
-            ref_policy_wg=ranks,
-            ref_in_actor=False,
-            checkpoint_manager=mock.Mock(**{"update_weights.return_value": None}),
-            _shutdown_dump_executor=mock.Mock(),
-            _get_n_gpus_for_throughput=lambda: RANKS,
-        )
-        with (
-            contextlib.closing(trainer.agent_loop_manager._player),
-            mock.patch("verl.trainer.ppo.v1.trainer_base.Tracking"),
-        ):
-            trainer.fit(trainer.agent_loop_manager)
-        logged = trainer.logger.log.call_args.kwargs["data"]
+        logged = fit_one_step(trainer, ranks)
         self.assertEqual(logged["critic/rewards/mean"], logged["critic/score/mean"])
         return ranks.updates(), logged["critic/score/mean"]

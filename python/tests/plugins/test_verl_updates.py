@@ -15,11 +15,13 @@ TRAINED = Sample([1], [2], [1], [0.0], [1.0], 1.0)
 ACTOR = "actor_rollout_ref.actor"
 
 
-class DealingTest(VerlTrainerTest):
+class Dealing(VerlTrainerTest):
+    overrides: tuple[str, ...] = ()
+
     def setUp(self) -> None:
         super().setUp()
         self.server = self.serve()
-        self.verl = self.trainer(f"{ACTOR}.ppo_mini_batch_size=2", server=self.server)
+        self.verl = self.trainer(f"{ACTOR}.ppo_mini_batch_size=2", *self.overrides, server=self.server)
 
     def batch(self, groups: list[list[int]], ranks: int) -> KVBatchMeta:
         """groups: the number of trained sequences of each rollout."""
@@ -43,11 +45,16 @@ class DealingTest(VerlTrainerTest):
         """Returns the trained keys of each update."""
         self.verl._update_actor(self.verl._balance_batch(self.batch(groups, ranks), {}), {})
         [self.sent] = self.verl.actor_rollout_wg.update_actor.call_args.args
+        return self.trained_keys(ranks)
+
+    def trained_keys(self, ranks: int) -> list[list[str]]:
         self.assertCountEqual(filter(self.samples.get, self.sent.keys), self.samples)
         # Each rank takes its part of the batch, and cuts it into mini-batches in order.
         keys = numpy.reshape(self.sent.keys, (ranks, -1, self.sent.extra_info["mini_batch_size"] // ranks))
         return [[key for key in update.flat if self.samples.get(key) is TRAINED] for update in keys.swapaxes(0, 1)]
 
+
+class DealingTest(Dealing):
     def test_plain_groups_keep_the_order_of_verl(self) -> None:
         self.updates([[3] * 4], 2)  # an earlier batch must leave nothing behind
         self.verl.config.actor_rollout_ref.actor.shuffle = True
@@ -60,6 +67,10 @@ class DealingTest(VerlTrainerTest):
         for ranks, count in (1, 9), (2, 17), (4, 18), (8, 25):
             sizes = list(map(len, self.updates([[1] * 4] * (count // 4) + [[1] * (count % 4)], ranks)))
             self.assertEqual((sum(sizes), max(sizes) - min(sizes) <= 1), (count, True), sizes)
+
+    def test_plain_groups_with_masked_rollouts_fill_their_updates_evenly(self) -> None:
+        for ranks in 1, 2, 4:
+            self.assertEqual(list(map(len, self.updates([[1] * 4] * 2 + [[0] * 4] * 6, ranks))), [2] * 4)
 
     def test_folds_change_no_number_of_updates_and_divide_nothing(self) -> None:
         settings = self.verl.config.actor_rollout_ref

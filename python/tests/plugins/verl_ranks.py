@@ -7,52 +7,74 @@ import os
 import pathlib
 import pickle
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from types import SimpleNamespace
 
 import torch
 from contract import REFERENCE, Update, key
 from plugged import without
 from test_verl_plugin import KVBatchMeta, Queue
+from transformers import AutoModelForTokenClassification
 
 with without("ray", "transfer_queue", "uvicorn", "fastapi"):
     import cloudpickle
     from omegaconf import DictConfig
     from tensordict import TensorDict
+    from verl.utils import model as verl_model
     from verl.utils import tensordict_utils, transferqueue_utils
+    from verl.utils.config import omega_conf_to_dataclass
     from verl.workers import engine_workers
+    from verl.workers.config import TrainingWorkerConfig
     from verl.workers.engine.fsdp import transformer_impl
+    from verl.workers.utils.losses import value_loss
 
 RANKS = 2
 
 
-class Worker(engine_workers.ActorRolloutRefWorker):
+class Recording:
     """Records the rows and the gradient of each step of the optimizer."""
 
-    def watch(self) -> None:
+    def watch(self, watched: engine_workers.TrainingWorker) -> None:
+        self.watched = watched
         self.batches: list[TensorDict] = []
         self.updates: list[Update] = []
         self.before_updates: list[dict[str, torch.Tensor]] = []
-        self.kept: dict[int, list[torch.Tensor]] = {}
-        train_batch = self.actor.train_batch
+        train_batch = watched.train_batch
 
         def record_and_train(data: TensorDict) -> TensorDict:
             self.batches.append(data)
             return train_batch(data)
 
-        self.actor.train_batch = record_and_train
-        self.actor.engine.optimizer.register_step_pre_hook(self.record)
+        watched.train_batch = record_and_train
+        watched.engine.optimizer.register_step_pre_hook(self.record)
 
     def record(self, *_: object) -> None:
         data = self.batches[-1]
-        gradient = torch.cat([one.grad.full_tensor().flatten() for one in self.actor.engine.module.parameters()])
+        gradient = torch.cat([one.grad.full_tensor().flatten() for one in self.watched.engine.module.parameters()])
         self.updates.append(Update(list(map(key, data["input_ids"].unbind(), data["loss_mask"].unbind())), gradient))
         self.before_updates.append(self.weights(None))
 
     def weights(self, _: None) -> dict[str, torch.Tensor]:
-        return {name: one.full_tensor().detach().clone() for name, one in self.actor.engine.module.named_parameters()}
+        return {name: one.full_tensor().detach().clone() for name, one in self.watched.engine.module.named_parameters()}
 
     def weights_before_updates(self, _: None) -> list[dict[str, torch.Tensor]]:
         return self.before_updates
+
+    def recorded(self, _: None) -> list[Update]:
+        return self.updates
+
+
+class Worker(Recording, engine_workers.ActorRolloutRefWorker):
+    def __init__(self, config: DictConfig) -> None:
+        super().__init__(config, "actor")
+        self.kept: dict[int, list[torch.Tensor]] = {}
+        if config.actor.use_kl_loss:
+            self.role = "actor_ref"  # verl's own role with both models also starts an inference engine
+        self.init_model()
+        if config.actor.use_kl_loss:
+            # This multiplies the logits. A hook on lm_head would not, because the fused kernels read only its weights.
+            self.ref.engine.module.model.norm.register_forward_hook(lambda _, __, hidden: REFERENCE * hidden)
+        self.watch(self.actor)
 
     def keep_weights(self, number: int) -> None:
         """This method and the next stand for those of DetachActorWorker, which need a GPU."""
@@ -63,11 +85,38 @@ class Worker(engine_workers.ActorRolloutRefWorker):
             for one, kept in zip(self.actor.engine.module.parameters(), self.kept[number], strict=True):
                 one.copy_(kept)
 
-    def recorded(self, _: None) -> list[Update]:
-        return self.updates
+
+class CriticWorker(Recording, engine_workers.TrainingWorker):
+    """Starts as verl's trainer starts a worker of its critic."""
+
+    def __init__(self, config: DictConfig) -> None:
+        verl_model.load_valuehead_model = load_without_flash_attention
+        critic = omega_conf_to_dataclass(config)
+        critic.engine.infer_max_token_len_per_gpu = critic.ppo_infer_max_token_len_per_gpu
+        critic.engine.max_token_len_per_gpu = critic.ppo_infer_max_token_len_per_gpu
+        super().__init__(
+            TrainingWorkerConfig(
+                model_type="value_model",
+                model_config=critic.model,
+                engine_config=critic.engine,
+                optimizer_config=critic.optim,
+                checkpoint_config=critic.checkpoint,
+            )
+        )
+        self.reset()
+        self.set_loss_fn(functools.partial(value_loss, config=critic))
+        self.watch(self)
 
 
-def serve(rank: int, config: DictConfig, store: pathlib.Path, pipe: multiprocessing.connection.Connection) -> None:
+def load_without_flash_attention(local_path, torch_dtype, model_config, trust_remote_code):
+    return AutoModelForTokenClassification.from_pretrained(
+        local_path, dtype=torch_dtype, config=model_config, attn_implementation="sdpa"
+    )
+
+
+def serve(
+    rank: int, start: Callable[[], Recording], store: pathlib.Path, pipe: multiprocessing.connection.Connection
+) -> None:
     os.environ.update(
         RANK=str(rank), WORLD_SIZE=str(RANKS), MASTER_ADDR="127.0.0.1", MASTER_PORT="0", GLOO_SOCKET_IFNAME="lo"
     )
@@ -78,14 +127,7 @@ def serve(rank: int, config: DictConfig, store: pathlib.Path, pipe: multiprocess
     engine_workers.set_numa_affinity = lambda: None
     transformer_impl.load_fsdp_model_to_gpu = lambda *_, **__: None
     transformer_impl.CPUOffloadPolicy = lambda **_: None
-    worker = Worker(config, "actor")
-    if config.actor.use_kl_loss:
-        worker.role = "actor_ref"  # verl's own role with both models also starts an inference engine
-    worker.init_model()
-    if config.actor.use_kl_loss:
-        # This multiplies the logits. A hook on lm_head would not, because the fused kernels read only its weights.
-        worker.ref.engine.module.model.norm.register_forward_hook(lambda _, __, hidden: REFERENCE * hidden)
-    worker.watch()
+    worker = start()
     # A machine that only trains need not have focus.
     sys.modules.update({name: None for name in sys.modules if name.startswith("focus_rollouts")})
     while True:
@@ -93,19 +135,17 @@ def serve(rank: int, config: DictConfig, store: pathlib.Path, pipe: multiprocess
         pipe.send_bytes(pickle.dumps(getattr(worker, method)(argument)))
 
 
-class Ranks:
+class WorkerGroup:
     """Stands for verl's group of workers, which gives each rank an equal part of a batch."""
 
-    def __init__(self, config: DictConfig, queue: Queue, folder: pathlib.Path) -> None:
+    def __init__(self, start: Callable[[], Recording], queue: Queue, store: pathlib.Path) -> None:
         self._dispatch_info: dict[str, list[object]] = {}
         self.queue = queue
         self.processes = {}
-        self.compute_log_prob = functools.partial(self.infer, "compute_log_prob")
-        self.compute_ref_log_prob = functools.partial(self.infer, "compute_ref_log_prob")
         fork = multiprocessing.get_context("fork")  # it saves each rank the imports
         for rank in range(RANKS):
             near, far = fork.Pipe()
-            self.processes[near] = fork.Process(target=serve, args=(rank, config, folder / "store", far), daemon=True)
+            self.processes[near] = fork.Process(target=serve, args=(rank, start, store, far), daemon=True)
             self.processes[near].start()
             far.close()
 
@@ -135,20 +175,33 @@ class Ranks:
 
     def infer(self, method: str, batch: KVBatchMeta) -> KVBatchMeta:
         for keys, output in zip(keys_of_ranks(batch), self.call(method, self.shares(batch))):
-            self.queue.kv_batch_put(keys, "train", output.select("log_probs", "entropy", strict=False))
+            self.queue.kv_batch_put(keys, "train", output.select("log_probs", "entropy", "values", strict=False))
         return batch
-
-    def set_loss_fn(self, loss: object) -> None:
-        self.call("set_loss_fn", [loss] * RANKS)
-
-    def update_actor(self, batch: KVBatchMeta) -> TensorDict:
-        return self.call("update_actor", self.shares(batch))[0]
 
     def weights(self) -> dict[str, torch.Tensor]:
         return self.call("weights", [None] * RANKS)[0]
 
     def weights_before_updates(self) -> list[dict[str, torch.Tensor]]:
         return self.call("weights_before_updates", [None] * RANKS)[0]
+
+    def updates(self) -> list[Update]:
+        steps = zip(*self.call("recorded", [None] * RANKS), strict=True)
+        return [Update([one for rank in ranks for one in rank.sequences], ranks[0].gradient) for ranks in steps]
+
+
+class Ranks(WorkerGroup):
+    """The workers of the actor and the reference model."""
+
+    def __init__(self, config: DictConfig, queue: Queue, folder: pathlib.Path) -> None:
+        super().__init__(functools.partial(Worker, config), queue, folder / "store")
+        self.compute_log_prob = functools.partial(self.infer, "compute_log_prob")
+        self.compute_ref_log_prob = functools.partial(self.infer, "compute_ref_log_prob")
+
+    def set_loss_fn(self, loss: object) -> None:
+        self.call("set_loss_fn", [loss] * RANKS)
+
+    def update_actor(self, batch: KVBatchMeta) -> TensorDict:
+        return self.call("update_actor", self.shares(batch))[0]
 
     def save_model_to_cpu(self, number: int) -> None:
         self.call("keep_weights", [number] * RANKS)
@@ -164,9 +217,26 @@ class Ranks:
 
     load_checkpoint = save_checkpoint
 
-    def updates(self) -> list[Update]:
-        steps = zip(*self.call("recorded", [None] * RANKS), strict=True)
-        return [Update([one for rank in ranks for one in rank.sequences], ranks[0].gradient) for ranks in steps]
+
+class CriticRanks(WorkerGroup):
+    """The workers of the critic. They write and read verl's real checkpoints."""
+
+    def __init__(self, config: DictConfig, queue: Queue, store: pathlib.Path) -> None:
+        super().__init__(functools.partial(CriticWorker, config), queue, store)
+
+    def infer_batch(self, batch: KVBatchMeta) -> SimpleNamespace:
+        self.infer("infer_batch", batch)
+        return SimpleNamespace(futures=[])
+
+    def train_mini_batch(self, batch: KVBatchMeta) -> SimpleNamespace:
+        output = self.call("train_mini_batch", self.shares(batch))[0]
+        return SimpleNamespace(get=lambda: output)
+
+    def save_checkpoint(self, local_path: str, *_: object, **__: object) -> None:
+        self.call("save_checkpoint", [local_path] * RANKS)
+
+    def load_checkpoint(self, local_path: str, **_: object) -> None:
+        self.call("load_checkpoint", [local_path] * RANKS)
 
 
 def keys_of_ranks(batch: KVBatchMeta) -> list[list[str]]:

@@ -22,11 +22,12 @@ class Carried(NamedTuple):
     trained: int
     weight: float
     reward: float
+    target: float
 
     @classmethod
     def of(cls, sample: Sample) -> Carried:
         weights = sample.mask.astype(np.float32) if sample.weights is None else sample.weights
-        return cls(sample.advantages, weights, sample.trained, sample.weight, sample.reward)
+        return cls(sample.advantages, weights, sample.trained, sample.weight, sample.reward, sample.target)
 
     def packed(self) -> dict[str, object]:
         """Returns plain values for verl's queue. A list of floats would take eight times the memory of the bytes."""
@@ -43,4 +44,4 @@ class Carried(NamedTuple):
                 "unknown: delete the folder transfer_queue of that checkpoint"
             )
         advantages, weights = (np.frombuffer(stored[name], _STORED) for name in ("advantages", "weights"))
-        return cls(advantages, weights, stored["trained"], stored["weight"], stored["reward"])
+        return cls(advantages, weights, stored["trained"], stored["weight"], stored["reward"], stored["target"])

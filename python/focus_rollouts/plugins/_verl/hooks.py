@@ -11,7 +11,7 @@ from verl.utils.debug import marked_timer
 from .._jobfile import refuse
 from .._player import Player
 from .images import image_problems
-from .updates import HasUpdates
+from .updates import HasUpdates, critic_problems
 
 if TYPE_CHECKING:
     from transfer_queue import KVBatchMeta
@@ -56,6 +56,8 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> No
         if not isinstance(agent_loop_manager, manager_class):
             return fit(trainer, agent_loop_manager, *args, **more)
         refuse("verl", image_problems(trainer, agent_loop_manager._player.file))
+        if agent_loop_manager._player.file.split:  # Only now are the ranks of the workers known.
+            refuse("verl", critic_problems(trainer))
         agent_loop_manager._player.trainer = _for_rewards(trainer)
         with agent_loop_manager._training(trainer):
             return fit(trainer, agent_loop_manager, *args, **more)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import TYPE_CHECKING
 
 import torch
+from omegaconf import OmegaConf
 from verl.trainer.ppo.padding_utils import upsample_batch_to_divisible_size
 from verl.utils.seqlen_balancing import (
     calculate_workload,
@@ -15,8 +16,11 @@ from verl.utils.seqlen_balancing import (
     log_seqlen_unbalance,
 )
 
+from .._settings import flat
+
 if TYPE_CHECKING:
     from transfer_queue import KVBatchMeta
+    from verl.single_controller.ray import RayWorkerGroup
     from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 
 
@@ -26,14 +30,18 @@ def mini_batch_size(trainer: PPOTrainer) -> int:
     return int(settings.actor.ppo_mini_batch_size * settings.rollout.n)
 
 
-def spread(trainer: PPOTrainer, batch: KVBatchMeta) -> None:
-    """Spreads the padding sequences, which verl puts last, evenly over the updates.
+def spread(trainer: PPOTrainer, batch: KVBatchMeta, trained: Container[str]) -> None:
+    """Spreads the padding and the blank sequences, which are short and so come together, evenly over the updates.
 
-    After a failed rollout, a few leftover sequences would otherwise get a whole update.
+    After a failed or masked rollout, a few leftover sequences would otherwise get a whole update.
+    trained: the keys of the sequences that have a trained token.
     """
-    real = [not tag.get("is_padding") for tag in batch.tags]
-    steps, rest = divmod(len(real), mini_batch_size(trainer))
-    ranks = max(_ranks_of_workers(trainer)) + 1
+    real = [key in trained for key in batch.keys]
+    size = mini_batch_size(trainer)
+    if trainer.use_critic:  # Each update of either model then consists of whole parts of this size.
+        size = math.gcd(size, trainer.config.critic.ppo_mini_batch_size * trainer.config.actor_rollout_ref.rollout.n)
+    steps, rest = divmod(len(real), size)
+    ranks = actor_ranks(trainer)
     # A batch that cannot be divided evenly is left alone, because verl does not update the actor with it.
     if not all(real) and not rest and len(real) % (ranks * steps) == 0:
         batch.reorder(_spread_order(real, ranks, steps))
@@ -62,7 +70,7 @@ def filled(
 
     updates: the indexes of each update's sequences. Untrained sequences and padding give all updates the same size.
     """
-    ranks = max(_ranks_of_workers(trainer)) + 1
+    ranks = actor_ranks(trainer)
     unit = math.lcm(ranks, _unit(trainer))
     needed = max(len(batch) / len(updates), *map(len, updates))
     size = unit * math.ceil(needed / unit)
@@ -81,9 +89,9 @@ def filled(
 
 
 def _unit(trainer: PPOTrainer) -> int:
-    """Returns a number of sequences whose multiples the actor and the reference model can cut into micro-batches.
+    """Returns a number of sequences whose multiples each model can cut into micro-batches.
 
-    Both can cut the user's mini-batch. They can also cut a batch with one micro-batch for each worker, however the
+    All can cut the user's mini-batch. They can also cut a batch with one micro-batch for each worker, however the
     workers divide the model. So they can cut the greatest common divisor of the two sizes, which needs less padding.
     """
     settings = trainer.config.actor_rollout_ref
@@ -92,13 +100,25 @@ def _unit(trainer: PPOTrainer) -> int:
         settings.rollout.log_prob_micro_batch_size_per_gpu,
         settings.ref.log_prob_micro_batch_size_per_gpu,
     ]
-    workers = len(_ranks_of_workers(trainer))
+    if trainer.use_critic:  # Its training engine has such settings too, in a section of its own.
+        of_critic = flat(OmegaConf.to_container(trainer.config.critic, resolve=True))
+        sizes += [size for name, size in of_critic.items() if name.endswith("micro_batch_size_per_gpu")]
+    workers = len(_ranks_of_workers(trainer.actor_rollout_wg, "actor"))
     return math.gcd(mini_batch_size(trainer), workers * math.lcm(*filter(None, sizes)))
 
 
-def _ranks_of_workers(trainer: PPOTrainer) -> list[int]:
+def actor_ranks(trainer: PPOTrainer) -> int:
+    """Returns the actor's data-parallel size."""
+    return max(_ranks_of_workers(trainer.actor_rollout_wg, "actor")) + 1
+
+
+def critic_ranks(trainer: PPOTrainer) -> int:
+    """Returns the critic's data-parallel size."""
+    return max(_ranks_of_workers(trainer.critic_wg, "train")) + 1
+
+
+def _ranks_of_workers(group: RayWorkerGroup, mesh: str) -> list[int]:
     """Returns the data-parallel rank of each worker."""
-    group = trainer.actor_rollout_wg
-    answers = group._dispatch_info.get("actor") or group._query_dispatch_info("actor")
+    answers = group._dispatch_info.get(mesh) or group._query_dispatch_info(mesh)
     # A worker of verl 0.9 answers with its rank, and one of 0.10 with a DispatchInfo.
     return [getattr(answer, "dp_rank", answer) for answer in answers]

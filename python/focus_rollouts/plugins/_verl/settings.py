@@ -26,7 +26,11 @@ if TYPE_CHECKING:
     from omegaconf import DictConfig
 
 _TOKEN_LOSSES = ["vanilla", "dppo_tv", "dppo_kl", "gpg", "clip_cov", "kl_cov", "dro", "cispo", "bypass_mode"]
+# With these values of loss_agg_mode, a token's share of the loss does not depend on the length of its sequence.
+_TOKEN_AVERAGES = ["token-mean", "token-sum", "seq-mean-token-sum", "seq-mean-token-sum-norm"]
+_GAE = "algorithm.adv_estimator=gae"
 _MODES = ["sync", "colocate_async", "separate_async"]
+_SAME_UPDATES = "if a rollout has several training sequences, the critic makes the same updates as the actor"
 _CORRECTION = "algorithm.rollout_correction"
 _ROLLOUT, _ACTOR, _BUFFER = (
     "actor_rollout_ref.rollout",
@@ -56,7 +60,7 @@ KNOWN = Known(
         {_ROLLOUT}.val_kwargs: n temperature top_k top_p
         actor_rollout_ref.model: path tokenizer_path lora_rank lora
         data: max_prompt_length max_response_length apply_chat_template_kwargs mm_processor_kwargs
-        algorithm: norm_adv_by_std_in_grpo
+        algorithm: norm_adv_by_std_in_grpo gamma lam use_kl_in_reward
         algorithm.filter_groups: enable metric
         algorithm.rollout_correction: rollout_is rollout_rs
         reward.reward_kwargs: max_resp_len
@@ -96,11 +100,12 @@ KNOWN = Known(
     limited=[
         Only("trainer.use_v1", "the plug-in needs verl's present trainer; set it to True", [True]),
         Only("trainer.v1.trainer_mode", f"focus knows {', '.join(_MODES)}", _MODES),
-        Only("algorithm.adv_estimator", "the job computes the advantages; set it to focus", ["focus"]),
-        Only("algorithm: gamma lam", "the job computes the advantages; set `credit` there", [1]),
-        Only("algorithm: use_pf_ppo gdpo_*", "the job computes the advantages; set `credit` there"),
-        Only("algorithm.use_kl_in_reward", f"it would have no effect; use {_ACTOR}.use_kl_loss"),
-        Only("critic.enable", "a critic would have no effect; remove it"),
+        Only(
+            "algorithm.adv_estimator",
+            "set it to focus for the advantages of the job, or to gae for those of a critic",
+            ["focus", "gae"],
+        ),
+        Only("algorithm: use_pf_ppo gdpo_*", "focus computes the advantages without it; remove it"),
         Only(
             "custom_reward_function reward_model sandbox_fusion",
             "this trainer of verl does not read it; use the section `reward`, or that of the job",
@@ -145,7 +150,7 @@ KNOWN = Known(
         Only(
             f"{_ACTOR}.loss_agg_mode",
             f"{PART_OF_A_ROLLOUT}; set it to token-mean",
-            ["token-mean", "token-sum", "seq-mean-token-sum", "seq-mean-token-sum-norm"],
+            _TOKEN_AVERAGES,
             "split",
         ),
         Only(
@@ -162,6 +167,22 @@ KNOWN = Known(
         ),
     ],
 )
+_WITHOUT_CRITIC = [
+    Only("algorithm: gamma lam", "the job computes the advantages; set `credit` there", [1]),
+    Only("algorithm.use_kl_in_reward", f"it would have no effect; use {_ACTOR}.use_kl_loss"),
+    Only("critic.enable", f"a critic would have no effect; remove it, or set {_GAE}"),
+]
+_WITH_CRITIC = [
+    Only("algorithm.gamma", "each training sequence ends in the whole return of its rollout; set it to 1", [1]),
+    Only(
+        "algorithm.use_kl_in_reward",
+        f"a training sequence would miss the KL of its rollout's later ones; use {_ACTOR}.use_kl_loss",
+    ),
+    Only("critic.enable", f"{_GAE} needs the critic; remove it", [True]),
+    Only("algorithm.filter_groups.enable", "a critic learns from groups with equal rewards too; remove it"),
+    Only(f"{_BUFFER}.enable", "the critic's targets would lack that penalty; subtract it in `reward` of the job"),
+    Only("critic.loss_agg_mode", f"{PART_OF_A_ROLLOUT}; set it to token-mean", _TOKEN_AVERAGES, "split"),
+]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -248,9 +269,37 @@ def split_batch_problems(config: DictConfig) -> dict[str, object]:
     }
 
 
-def follow(settings: Mapping[str, Any], file: JobFile, defaults: Defaults) -> dict[str, object]:
-    """Gives the job verl's settings for advantages. Returns the problems, for `refuse`."""
-    found = KNOWN.problems(settings, file, defaults)
+def split_critic_problems(config: DictConfig, actor_ranks: int, critic_ranks: int) -> dict[str, object]:
+    """Returns the critic's settings that do not work if a rollout has several training sequences, for `refuse`.
+
+    actor_ranks, critic_ranks: the data-parallel size of each model.
+    """
+    critic, size = config.critic, config.actor_rollout_ref.actor.ppo_mini_batch_size
+    return {
+        _other_size(critic.ppo_mini_batch_size, size): critic.ppo_mini_batch_size != size,
+        f"the critic has {critic_ranks} data-parallel ranks, and the actor has {actor_ranks}: {_SAME_UPDATES}; give both the same parallel sizes": critic_ranks
+        != actor_ranks,
+        f"critic.loss_agg_mode is {critic.loss_agg_mode!r}: {REWRITTEN}, or use token-mean": critic.loss_agg_mode
+        not in _TOKEN_AVERAGES,
+    }
+
+
+def _other_size(of_critic: int, of_actor: int) -> str:
+    return f"critic.ppo_mini_batch_size is {of_critic}: {_SAME_UPDATES}; set it to the actor's {of_actor}"
+
+
+def _follow_critic(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
+    lam = settings["algorithm.lam"]
+    of_critic, of_actor = (settings[f"{model}.ppo_mini_batch_size"] for model in ("critic", _ACTOR))
+    return file.follow_critic(_GAE) | {
+        f"algorithm.lam is {lam!r}: set it between 0 and 1": not (isinstance(lam, (int, float)) and 0 <= lam <= 1),
+        _other_size(of_critic, of_actor): file.split and of_critic != of_actor,
+    }
+
+
+def _follow_estimator(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
+    """Gives the job's advantage estimator the switches of Dr. GRPO and DAPO."""
+    found = file.without_critic(f"set {_GAE}")
     if not settings.get("algorithm.norm_adv_by_std_in_grpo", True):
         found |= file.follow_unscaled("algorithm.norm_adv_by_std_in_grpo=False")
     if buffer := overlong_buffer(settings):
@@ -263,6 +312,15 @@ def follow(settings: Mapping[str, Any], file: JobFile, defaults: Defaults) -> di
             % 1
             or buffer.free + buffer.ramp < settings[f"{_ROLLOUT}.response_length"],
         }
+    return found
+
+
+def follow(settings: Mapping[str, Any], file: JobFile, defaults: Defaults) -> dict[str, object]:
+    """Gives the job verl's settings for advantages. Returns the problems, for `refuse`."""
+    has_critic = settings["algorithm.adv_estimator"] == "gae"
+    known = dataclasses.replace(KNOWN, limited=[*KNOWN.limited, *(_WITH_CRITIC if has_critic else _WITHOUT_CRITIC)])
+    found = known.problems(settings, file, defaults)
+    found |= _follow_critic(settings, file) if has_critic else _follow_estimator(settings, file)
     model = {key: settings.get(f"actor_rollout_ref.model.{key}") for key in ("lora_rank", "lora.rank", "lora.merge")}
     by_row = _corrects_sequences(settings)
     how = Sampling(1, None, *(settings[f"{_ROLLOUT}.{key}"] for key in ("temperature", "top_p", "top_k")))

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import math
 import statistics
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
 import torch
 
 from .._jobfile import JobFile, refuse
 from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
-from . import loss, padding
+from . import critic, loss, padding
 from .carried import Carried
-from .settings import split_batch_problems
+from .settings import split_batch_problems, split_critic_problems
 
 if TYPE_CHECKING:
     from transfer_queue import KVBatchMeta
@@ -30,6 +31,7 @@ _FACTORS = {"token-mean": by_weight, "seq-mean-token-mean": by_rollout}
 class _Row:
     part: Part
     reward: float
+    target: float
     weights: torch.Tensor  # The weight of each token of the response.
 
 
@@ -45,10 +47,14 @@ class Updates:
     def add(self, key: str, carried: Carried) -> None:
         group, session, _ = key.rsplit("_", 2)
         part = Part(group, int(session), carried.trained, carried.weight)
-        self._rows[key] = _Row(part, carried.reward, torch.tensor(carried.weights, dtype=torch.float32))
+        weights = torch.tensor(carried.weights, dtype=torch.float32)
+        self._rows[key] = _Row(part, carried.reward, carried.target, weights)
 
     def clear(self) -> None:
         self._rows.clear()
+
+    def targets(self) -> dict[str, float]:
+        return {key: row.target for key, row in self._rows.items()}
 
     def mean_rewards(self, keys: Iterable[str]) -> dict[str, float]:
         """Returns verl's metrics of the mean reward, with each rollout counted once. verl's own means count a
@@ -70,9 +76,9 @@ class Updates:
         elif rollouts == len(parts):
             self._dealt = []
             batch = usual()
-            padding.spread(trainer, batch)
+            padding.spread(trainer, batch, {key for key, row in self._rows.items() if row.part.tokens})
             return batch
-        refuse("verl", split_batch_problems(trainer.config))
+        refuse("verl", split_batch_problems(trainer.config) | critic_problems(trainer))
         count = math.ceil(rollouts / padding.mini_batch_size(trainer))
         places = deal(parts, count) or [[]]  # verl calls its workers also if no token is trained
         self._dealt = [[batch.keys[place] for place in update] for update in places]
@@ -81,17 +87,22 @@ class Updates:
     def train(
         self, trainer: PPOTrainer, batch: KVBatchMeta, usual: Callable[[KVBatchMeta], KVBatchMeta]
     ) -> KVBatchMeta:
-        """Makes the updates that `balance` has dealt."""
+        """Makes the actor's updates that `balance` has dealt."""
         if not self._dealt:
             return usual(batch)
         factors = self._factors(trainer.config.actor_rollout_ref.actor.loss_agg_mode)
         batch = loss.weigh(trainer, batch, factors, {key: self._rows[key].weights for key in factors})
-        workers = trainer.actor_rollout_wg
-        trainer.actor_rollout_wg = _SizedWorkers(workers, len(batch) // len(self._dealt))
-        try:
+        with _sized(trainer, "actor_rollout_wg", len(batch) // len(self._dealt)):
             return usual(batch)
-        finally:
-            trainer.actor_rollout_wg = workers
+
+    def train_critic(
+        self, trainer: PPOTrainer, batch: KVBatchMeta, usual: Callable[[KVBatchMeta], KVBatchMeta]
+    ) -> KVBatchMeta:
+        """Makes the same updates of the critic. Its loss needs no factors, because its jobs have no weights."""
+        if not self._dealt:
+            return usual(batch)
+        with _sized(trainer, "critic_wg", len(batch) // len(self._dealt)):
+            return usual(batch)
 
     def _factors(self, mode: str) -> dict[str, float]:
         found: dict[str, float] = {}
@@ -100,6 +111,13 @@ class Updates:
             factors = _FACTORS[mode](parts) if mode in _FACTORS else [1.0] * len(parts)
             found.update(zip(keys, factors))
         return found
+
+
+def critic_problems(trainer: PPOTrainer) -> dict[str, object]:
+    """Returns why the critic cannot make the updates that `balance` deals, for `refuse`."""
+    if not trainer.use_critic:
+        return {}
+    return split_critic_problems(trainer.config, padding.actor_ranks(trainer), padding.critic_ranks(trainer))
 
 
 class HasUpdates(Protocol):
@@ -121,15 +139,34 @@ class _SizedWorkers:
         return getattr(self._workers, name)
 
     def update_actor(self, batch: KVBatchMeta) -> Any:
+        return self._workers.update_actor(self._resized(batch))
+
+    def train_mini_batch(self, batch: KVBatchMeta) -> Any:
+        """The workers of the critic have this name for their update."""
+        return self._workers.train_mini_batch(self._resized(batch))
+
+    def _resized(self, batch: KVBatchMeta) -> KVBatchMeta:
         # global_batch_size stays the user's number of rollouts, by which the modes seq-mean-* divide.
         batch.extra_info["mini_batch_size"] = self._size
         batch.extra_info["dataloader_kwargs"]["shuffle"] = False  # Shuffling would move sequences to other updates.
-        return self._workers.update_actor(batch)
+        return batch
+
+
+@contextlib.contextmanager
+def _sized(trainer: PPOTrainer, attribute: str, size: int) -> Iterator[None]:
+    """Lets the workers in this attribute of the trainer make updates of `size` sequences."""
+    workers = getattr(trainer, attribute)
+    setattr(trainer, attribute, _SizedWorkers(workers, size))
+    try:
+        yield
+    finally:
+        setattr(trainer, attribute, workers)
 
 
 def install(trainer_class: type[PPOTrainer], manager_class: type[HasUpdates]) -> None:
-    """Wraps two methods of the trainer, because verl has no hook between its choice of groups and the update."""
+    """Wraps four methods of the trainer, because verl has no hook between its choice of groups and the update."""
     balance, update = trainer_class._balance_batch, trainer_class._update_actor
+    compute_advantage, update_critic = trainer_class._compute_advantage, trainer_class._update_critic
 
     @functools.wraps(balance)
     def deal_and_balance(
@@ -148,5 +185,21 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[HasUpdates]) ->
             return usual(batch)
         return trainer.agent_loop_manager._updates.train(trainer, batch, usual)
 
+    @functools.wraps(compute_advantage)
+    def estimate_from_targets(trainer: PPOTrainer, batch: KVBatchMeta, metrics: dict[str, float]) -> KVBatchMeta:
+        batch = compute_advantage(trainer, batch, metrics)  # It also applies `rollout_correction` to the masks.
+        if not (trainer.use_critic and isinstance(trainer.agent_loop_manager, manager_class)):
+            return batch
+        return critic.estimate(batch, trainer.agent_loop_manager._updates.targets(), trainer.config.algorithm.lam)
+
+    @functools.wraps(update_critic)
+    def update_critic_as_dealt(trainer: PPOTrainer, batch: KVBatchMeta, metrics: dict[str, float]) -> KVBatchMeta:
+        usual = functools.partial(update_critic, trainer, metrics=metrics)
+        if not isinstance(trainer.agent_loop_manager, manager_class):
+            return usual(batch)
+        return trainer.agent_loop_manager._updates.train_critic(trainer, batch, usual)
+
+    trainer_class._compute_advantage = estimate_from_targets
+    trainer_class._update_critic = update_critic_as_dealt
     trainer_class._balance_batch = deal_and_balance
     trainer_class._update_actor = update_as_dealt
