@@ -101,11 +101,17 @@ class Stream:
                 interrupt()
             pause.result()
 
-    def submit(self, tasks: Sequence[Task], deliver: Callable[[int, Group], bool]) -> None:
+    def submit(
+        self,
+        tasks: Sequence[Task],
+        deliver: Callable[[int, Group], bool],
+        fail: Callable[[BaseException], object] = lambda _: None,
+    ) -> None:
         """Begins to play tasks, and does not wait for them. The first tasks of a source must not come during a `hold`.
 
         deliver: gives the group of the task with an index to the trainer, and says whether it had a reward. Many
         threads call it.
+        fail: gets the error of a task, for a trainer that waits for each group and so cannot call `check`.
         """
         self.check()
         assert self._job
@@ -116,7 +122,7 @@ class Stream:
         for index, (task, source) in enumerate(zip(tasks, sources)):
             with self._lock:
                 self._submitted += 1
-                arguments = (self._submitted, task, source, functools.partial(deliver, index))
+                arguments = (self._submitted, task, source, functools.partial(deliver, index), fail)
                 # A pool of threads would be a hidden limit of the open groups.
                 thread = self._threads[self._submitted] = threading.Thread(
                     target=self._play, args=arguments, daemon=True
@@ -148,7 +154,14 @@ class Stream:
         for thread in threads:
             thread.join()
 
-    def _play(self, number: int, task: Task, source: str, deliver: Callable[[Group], bool]) -> None:
+    def _play(
+        self,
+        number: int,
+        task: Task,
+        source: str,
+        deliver: Callable[[Group], bool],
+        fail: Callable[[BaseException], object],
+    ) -> None:
         assert self._job
         try:
             batch, figures = self._job._play_group(task, source)
@@ -157,6 +170,7 @@ class Stream:
             self._count(number, group, is_scored=deliver(group))
         except BaseException as error:  # noqa: BLE001 (`check` raises it in the trainer's thread)
             self._error = self._error or error
+            fail(self._error)
         finally:
             with self._lock:
                 self._threads.pop(number, None)

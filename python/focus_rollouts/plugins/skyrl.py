@@ -26,8 +26,11 @@ with _releases.checked(_releases.SKYRL):
     from skyrl.train.utils.utils import initialize_ray, validate_cfg
     from transformers import AutoProcessor
 
+    from ._skyrl.asynchronous import GROUP, AwaitedStream, FullyAsynchronous
+
 from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports
+from ..credit import CreditWarning
 from ..job import Path, Settings
 from ..row import Row
 from ._jobfile import JobFile, refuse, template_keys
@@ -45,7 +48,16 @@ from ._samples import (
 )
 from ._settings import warn_of_unknown
 from ._skyrl import updates as _updates
-from ._skyrl.settings import SPELLING, follow, sampling, split_batch_problems, wants_masks
+from ._skyrl.settings import (
+    SPELLING,
+    follow,
+    reads_logprobs,
+    sampling,
+    split_batch_problems,
+    staleness_warnings,
+    wants_masks,
+)
+from ._stream import Stream
 from ._updates import count_rollouts
 from ._workers import Workers
 
@@ -81,6 +93,8 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
             _updates.warn_of_penalties(cfg, self._player)
         if file.tree:
             _updates.warn_of_divisor(cfg, self._player)
+        for text in staleness_warnings(cfg, file):
+            self._player.warn("staleness-uncorrected", text, CreditWarning)
         # focus asks vLLM for the sampling masks. SkyRL's own generator gets them from a separate route.
         if wants_masks(cfg):
             engine = cfg.generator.inference_engine
@@ -96,11 +110,13 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
 
     def get_generator(self, cfg: Any, tokenizer: Any, inference_engine_client: Any) -> Any:
         """Returns the generator that asks the job. SkyRL calls it with its `cfg`, `tokenizer` and `inference_engine_client`."""
-        return _Generator(self._player, cfg, inference_engine_client)
+        kind = _AsynchronousGenerator if cfg.trainer.fully_async.enabled else _Generator
+        return kind(self._player, cfg, inference_engine_client)
 
     def get_trainer(self, **parts: Any) -> Any:
         """Returns SkyRL's trainer with the advantages of the job. SkyRL calls it with the trainer's `parts`."""
-        return _Trainer(**parts)
+        kind = _AsynchronousTrainer if parts["cfg"].trainer.fully_async.enabled else _Trainer
+        return kind(**parts)
 
 
 class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
@@ -113,16 +129,20 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
     async def generate(self, input_batch: GeneratorInput) -> dict[str, Any]:
         return await asyncio.to_thread(self._generate, input_batch)
 
-    def _generate(self, batch: GeneratorInput) -> dict[str, Any]:
-        phase, step = batch["batch_metadata"].training_phase, batch["batch_metadata"].global_step or 0
+    def _tasks(self, batch: GeneratorInput) -> dict[str, dict[str, Any]]:
+        """Returns the task of each uid. SkyRL repeats it for each rollout."""
         given = zip(batch["trajectory_ids"], batch["prompts"], batch["env_classes"], batch["env_extras"], strict=True)
         own = self._cfg.generator
         # SkyRL's environments read the column max_turns.
         turns = {"max_turns": own.max_turns} if own.max_turns > 1 else {}
-        tasks = {
+        return {
             name.instance_id: {**extras, **turns, "prompt": prompt, "env_class": env}
             for name, prompt, env, extras in given
         }
+
+    def _generate(self, batch: GeneratorInput) -> dict[str, Any]:
+        phase, step = batch["batch_metadata"].training_phase, batch["batch_metadata"].global_step or 0
+        tasks = self._tasks(batch)
         job = self._player.job(phase, self._keys(phase), step - 1 if phase == "train" else step)
         played, metrics = self._player.play(job, list(tasks.values()))
         with handing_over(metrics):
@@ -205,6 +225,18 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         )
 
 
+class _AsynchronousGenerator(_Generator):
+    def __init__(self, player: Player, cfg: SkyRLTrainConfig, client: RemoteInferenceClient) -> None:
+        super().__init__(player, cfg, client)
+        self.groups = AwaitedStream(Stream(player, lambda: self._keys("train"), reads_logprobs=reads_logprobs(cfg)))
+
+    async def generate(self, input_batch: GeneratorInput) -> dict[str, Any]:
+        if input_batch["batch_metadata"].training_phase != "train":
+            return await super().generate(input_batch)
+        (task,) = self._tasks(input_batch).values()
+        return {GROUP: await self.groups.play(task)}
+
+
 class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     dynamic_sampling_state: dict[str, Any] | None
 
@@ -221,9 +253,12 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         """Tells the job's rewards how many steps and epochs the training has."""
         self.generator._player.trainer = {
             "max_steps": self.total_training_steps,
-            "steps_per_epoch": len(self.train_dataloader or ()),
+            "steps_per_epoch": self._steps_per_epoch(),
             "num_train_epochs": self.cfg.trainer.epochs,
         }
+
+    def _steps_per_epoch(self) -> int:
+        return len(self.train_dataloader or ())
 
     def handle_dynamic_sampling(
         self, generator_output: dict[str, Any], uids: list[str]
@@ -352,6 +387,16 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
             }
         )
         return data
+
+
+class _AsynchronousTrainer(_Trainer, FullyAsynchronous):
+    async def train(self) -> None:
+        # The first evaluation would tell it later, and other facts would restart the job while groups play.
+        self._tell_length()
+        await super().train()
+
+    def _steps_per_epoch(self) -> int:
+        return int(self.num_steps_per_epoch)  # the data loader counts single prompts
 
 
 def _run(cfg: SkyRLTrainConfig, job: str, workers: Workers, variables: dict[str, str]) -> None:

@@ -79,6 +79,13 @@ class Training:
         """Returns the weights before each of `updates`. Only a trainer with `has_gradients` needs it."""
         raise NotImplementedError
 
+    def oracles(self):
+        return off_policy.Oracles(self.versions())
+
+    def sizes_of_updates(self):
+        """Returns how many groups each update must train. Most trainers replace a failed group."""
+        return [self.groups_in_a_step // self.updates_in_a_step] * self.updates_in_a_step * self.scene.steps
+
     def loss(self):
         return off_policy.Loss(self.scene.stored_are_old)
 
@@ -126,13 +133,12 @@ class Training:
 
     def largest_logprob_gap(self):
         rows = self.rows_of(name for names in self.trained() for name in names)
-        return max(off_policy.Oracles(self.versions()).logprob_gaps(list(filter(trainable, rows))))
+        return max(self.oracles().logprob_gaps(list(filter(trainable, rows))))
 
     def assert_right(self):
         of_updates = self.trained()
         names = [name for own in of_updates for name in own]
-        sizes = [self.groups_in_a_step // self.updates_in_a_step] * self.updates_in_a_step * self.scene.steps
-        self.assertEqual(list(map(len, of_updates)), sizes)
+        self.assertEqual(list(map(len, of_updates)), self.sizes_of_updates())
         self.assertEqual(len(set(names)), len(names), "a group was trained twice")
         self.assertLess(self.largest_logprob_gap(), LOGPROB_GAP)
         self.assert_replies_cross_updates(self.rows_of(names))
@@ -148,7 +154,7 @@ class Training:
         self.assertGreater(off_policy.replies_across_updates(rows), 0)
 
     def assert_gradients(self, of_updates):
-        oracles, before = off_policy.Oracles(self.versions()), self.weights_before_updates()
+        oracles, before = self.oracles(), self.weights_before_updates()
         for number, update in enumerate(self.updates()):
             rows = list(filter(trainable, self.rows_of(of_updates[number])))
             want = oracles.gradient(rows, number // self.updates_in_a_step, before[number], self.loss())
@@ -159,11 +165,14 @@ class Training:
         lines = [json.loads(line) for path in paths for line in path.read_text().splitlines()]
         self.assertEqual([line["trainer_step"] for line in lines], list(range(1, self.scene.steps + 1)))
         self.assertEqual(len(self.logs), self.scene.steps)
-        failed = [log["focus/groups"] - self.groups_in_a_step for log in self.logs]
+        of_steps = [
+            [name for own in of_updates[first : first + self.updates_in_a_step] for name in own]
+            for first in range(0, len(of_updates), self.updates_in_a_step)
+        ]
+        failed = [log["focus/groups"] - len(names) for log, names in zip(self.logs, of_steps, strict=True)]
         self.assertEqual(sum(failed), int(self.scene.fails), "a failed group counts in exactly one step")
         for step, log in enumerate(self.logs):
-            of_step = of_updates[step * self.updates_in_a_step : (step + 1) * self.updates_in_a_step]
-            rows = self.rows_of(name for own in of_step for name in own)
+            rows = self.rows_of(of_steps[step])
             rollouts = {(row["group_id"], row["rollout_id"]) for row in rows}
             staleness = step - min(int(version) for row in rows for version in row["span_version"] if version)
             self.assertEqual(log["focus/rollouts"], len(rollouts) + failed[step] * contract.SIZE)

@@ -59,8 +59,8 @@ class WithoutDevelopmentRoutes(http.server.ThreadingHTTPServer):
 class Server:
     """Does to a server what a trainer does. folder: where the weights are saved for it."""
 
-    def __init__(self, address: str, folder: pathlib.Path) -> None:
-        self.address, self.folder = address, folder
+    def __init__(self, address: str, folder: pathlib.Path, model: str = MODEL) -> None:
+        self.address, self.folder, self.model_folder = address, folder, model
 
     def post(self, path: str, body: object = None) -> None:
         status, answer = ask(self.address, "POST", path, json.dumps(body or {}).encode())
@@ -70,7 +70,7 @@ class Server:
         return float(re.search(rf"(?m)^vllm:{name}\b\S* (\S+)$", ask(self.address, "GET", "/metrics")[1].decode())[1])
 
     def save(self, version: int, weights: Weights) -> pathlib.Path:
-        folder = shutil.copytree(MODEL, self.folder / f"weights-{version}", dirs_exist_ok=True)
+        folder = shutil.copytree(self.model_folder, self.folder / f"weights-{version}", dirs_exist_ok=True)
         safetensors.torch.save_file(dict(weights), folder / "model.safetensors", {"format": "pt"})
         return folder
 

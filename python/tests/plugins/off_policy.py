@@ -26,13 +26,23 @@ class Loss:
     dual_clip: float = 3.0
     cap: float = 2.0
 
+    def gains(
+        self, now: torch.Tensor, at_start: torch.Tensor, stored: torch.Tensor, advantages: torch.Tensor
+    ) -> torch.Tensor:
+        """Returns the objective of each trained token of a sequence. at_start: the logprobs before the step."""
+        old = stored if self.stored_are_old else at_start
+        ratio = (now - old).exp()
+        gain = torch.minimum(ratio * advantages, ratio.clamp(1 - self.clip, 1 + self.clip) * advantages)
+        gain = torch.where(advantages < 0, torch.maximum(gain, self.dual_clip * advantages), gain)
+        return gain * (old - stored).exp().clamp(max=self.cap)
+
 
 class Oracles:
     """versions: the trainer's weights after each number of steps."""
 
-    def __init__(self, versions: Mapping[int, Weights]) -> None:
+    def __init__(self, versions: Mapping[int, Weights], model: str = MODEL) -> None:
         self.versions = versions
-        self.model = AutoModelForCausalLM.from_pretrained(MODEL, dtype=torch.float32)
+        self.model = AutoModelForCausalLM.from_pretrained(model, dtype=torch.float32)
 
     def logprobs(self, weights: Weights, rows: Sequence[Row]) -> list[torch.Tensor]:
         """Returns the logprob of each token of each row. The first token gets 0."""
@@ -65,12 +75,7 @@ class Oracles:
             stored, advantages, shares = (
                 torch.tensor(row[name])[mask] for name in ("logprobs", "advantages", "weights")
             )
-            old = stored if loss.stored_are_old else at_start[mask]
-            ratio = (now[mask] - old).exp()
-            gain = torch.minimum(ratio * advantages, ratio.clamp(1 - loss.clip, 1 + loss.clip) * advantages)
-            gain = torch.where(advantages < 0, torch.maximum(gain, loss.dual_clip * advantages), gain)
-            correction = (old - stored).exp().clamp(max=loss.cap)
-            total = total - (gain * correction * shares).sum()
+            total = total - (loss.gains(now[mask], at_start[mask], stored, advantages) * shares).sum()
         (total / weight(rows)).backward()
         return take_gradient(self.model)
 

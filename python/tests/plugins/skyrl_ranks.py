@@ -19,6 +19,17 @@ with without("ray", "loguru", "jaxtyping", "flash_attn"):
     from skyrl.backends.skyrl_train.workers.fsdp.fsdp_worker import FSDPPolicyWorkerBase
 
 RANKS = 2
+ON_THE_CPU = [
+    "generator.sampling_params.temperature=1.0",
+    "trainer.flash_attn=false",
+    "trainer.remove_microbatch_padding=false",  # it needs flash-attn
+    "trainer.gradient_checkpointing=false",
+    "trainer.micro_forward_batch_size_per_gpu=4",
+    "trainer.micro_train_batch_size_per_gpu=4",
+    "trainer.algorithm.use_kl_loss=false",  # SkyRL averages it in its own way, of which the plug-in warns
+    "trainer.policy.fsdp_config.mixed_precision.param_dtype=fp32",
+    "trainer.policy.optimizer_config.max_grad_norm=1000000000.0",
+]
 
 
 class Worker(FSDPPolicyWorkerBase):
@@ -32,6 +43,9 @@ class Worker(FSDPPolicyWorkerBase):
         with self.optimizer.register_step_pre_hook(record):
             self.optim_step()
         return torch.cat(parts)
+
+    def weights(self) -> dict[str, torch.Tensor]:
+        return {name: one.full_tensor().detach().clone() for name, one in self.model.model.named_parameters()}
 
 
 def use_the_cpu() -> None:
@@ -82,6 +96,9 @@ class Ranks(Workers):
         for pipe, *own in zip(self.processes, *arguments, strict=True):
             pipe.send_bytes(pickle.dumps((method, *own)))
         return [pickle.loads(pipe.recv_bytes()) for pipe in self.processes]
+
+    def weights(self) -> dict[str, torch.Tensor]:
+        return self.call("weights")[0]
 
     def get_lcm_dp_size(self) -> int:
         return RANKS

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from skyrl.train.config import SamplingParams, SkyRLTrainConfig
 
+from .. import _releases
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
 from .._settings import (
@@ -19,6 +20,7 @@ from .._settings import (
     Only,
     flat,
 )
+from .._stream import job_problems
 
 _TOKEN_LOSSES = [
     "regular",
@@ -50,7 +52,7 @@ KNOWN = Known(
         generator.*sampling_params: max_generate_length temperature top_p min_p top_k
         generator.inference_engine: served_model_name enable_return_routed_experts enable_return_sample_support_set
         environment: env_class skyrl_gym
-        trainer: export_path train_batch_size max_prompt_length
+        trainer: export_path train_batch_size max_prompt_length fully_async.enabled
         trainer.algorithm: grpo_norm_by_std dynamic_sampling.max_sample_batches enable_sample_support_replay
         {_CORRECTION}: tis_ratio_type sequence_mask_metric
     """,
@@ -74,7 +76,7 @@ KNOWN = Known(
     limited=[
         Only("generator.step_wise_trajectories", "the number of training sequences varies; set it to true", [True]),
         Only("generator.merge_stepwise_output", "it would lose the advantages; remove it"),
-        Only("trainer.fully_async: enabled simulate_training", "the plug-in is on-policy; remove it"),
+        Only("trainer.fully_async.simulate_training", "the plug-in has no simulated trainer; remove it"),
         Only(
             "trainer.algorithm: advantage_estimator gamma lambd",
             "the job computes the advantages; remove it, and set `credit` there",
@@ -156,6 +158,55 @@ def split_batch_problems(cfg: SkyRLTrainConfig) -> dict[str, object]:
     }
 
 
+def reads_logprobs(cfg: SkyRLTrainConfig) -> bool:
+    """Says whether the loss of the fully asynchronous trainer reads the stored logprobs."""
+    algorithm, correction = cfg.trainer.algorithm, cfg.trainer.algorithm.off_policy_correction
+    masks_tokens = None not in (correction.token_mask_is_threshold_low, correction.token_mask_is_threshold_high)
+    is_corrected = bool(
+        correction.tis_ratio_type or algorithm.use_tis or masks_tokens or _corrections_of_sequences(cfg)
+    )
+    # All other losses that this trainer allows have a ratio to them.
+    return is_corrected or algorithm.policy_loss_type != "reinforce"
+
+
+def staleness_warnings(cfg: SkyRLTrainConfig, file: JobFile) -> Iterator[str]:
+    """Yields a warning if the loss of the fully asynchronous trainer does not correct for older weights token by token."""
+    if not cfg.trainer.fully_async.enabled:
+        return
+    if not reads_logprobs(cfg):
+        yield f"SkyRL trains the tokens of older weights as if the present ones had sampled them: set {_CORRECTION}.tis_ratio_type=token"
+    elif file.split and (names := " and ".join(_corrections_of_sequences(cfg))):
+        yield f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: replace {names} with token_mask_is_threshold_low and _high, or with tis_ratio_type=token"
+
+
+def _corrections_of_sequences(cfg: SkyRLTrainConfig) -> list[str]:
+    """Returns the settings that weigh or mask a whole sequence."""
+    correction = cfg.trainer.algorithm.off_policy_correction
+    is_set = {
+        "tis_ratio_type": correction.tis_ratio_type not in (None, "token"),
+        "sequence_mask_metric": correction.sequence_mask_metric is not None,
+        "outlier_token_is_threshold_low": correction.outlier_token_is_threshold_low is not None,
+        "outlier_token_is_threshold_high": correction.outlier_token_is_threshold_high is not None,
+    }
+    return [f"{_CORRECTION}.{name}" for name, value in is_set.items() if value]
+
+
+def _asynchronous_problems(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
+    own = cfg.trainer.fully_async
+    if not own.enabled:
+        return {}
+    if not _releases.is_at_least(_releases.SKYRL[0], (0, 5)):
+        return {
+            f'trainer.fully_async.enabled needs SkyRL 0.5, and this is {_releases.named(_releases.SKYRL)}: remove it, or run pip install "skyrl>=0.5,<0.6"': True
+        }
+    keeps_cache = cfg.generator.inference_engine.enable_prefix_caching and not own.clear_kv_cache_on_weight_sync
+    return job_problems(file) | {
+        "new weights would read the prefix cache of older ones: remove policy.cache_salt from the job, "
+        "or set trainer.fully_async.clear_kv_cache_on_weight_sync=true": keeps_cache
+        and file.section("policy").get("cache_salt") is False
+    }
+
+
 def _defaults(_: Sequence[str]) -> dict[str, object]:
     # These are not the defaults of the config's own class, which can be a subclass with settings of the user.
     return flat(dataclasses.asdict(SkyRLTrainConfig()))
@@ -180,6 +231,7 @@ def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
         KNOWN.problems(flat(dataclasses.asdict(cfg)), file, _defaults)
         | unscaled
         | arrays
+        | _asynchronous_problems(cfg, file)
         | {
             "a vLLM that returns sampling masks needs top-k in every request: set generator.eval_sampling_params.top_k, or its temperature to 0": wants_masks(
                 cfg
