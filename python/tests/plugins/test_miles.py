@@ -148,6 +148,10 @@ class SettingsTest(PluginTest):
         self.assertEqual(self.problems(advantage_estimator="gspo"), "")
         self.assertIn("only a part of a rollout", self.problems(*FOLDS, advantage_estimator="gspo"))
 
+    def test_a_critic_trains_with_folds(self):
+        self.assertEqual(self.problems(*FOLDS, advantage_estimator="ppo", lambd=0.95), "")
+        self.assertIn("--lambd would have no effect", self.problems(*FOLDS, lambd=0.95))
+
     def test_the_job_records_experts_but_no_sampling_masks(self):
         file = JobFile(self.job)
         follow(Flags(**FLAGS | {"rollout_top_p": 0.9, "use_rollout_routing_replay": True}), file, {})

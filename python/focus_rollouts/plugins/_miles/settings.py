@@ -27,7 +27,7 @@ KNOWN = Known(
         n_samples_per_eval_prompt eval_temperature eval_top_p eval_top_k eval_max_response_len eval_max_context_len
         use_rollout_routing_replay opd_type multimodal_keys rollout_skip_special_tokens use_miles_router
         pause_generation_mode max_weight_staleness async_max_concurrent_samples async_unused_samples_handler
-        train_backend indep_dp delay_split_train_data_by_dp update_weights_interval debug_skip_weight_update
+        train_backend indep_dp delay_split_train_data_by_dp update_weights_interval debug_skip_weight_update lambd
     """,
     harmless="""
         actor_num_* critic_* rollout_num_gpus* num_gpus_per_node colocate offload* stream_optimizer_state_* distributed_*
@@ -85,8 +85,12 @@ KNOWN = Known(
             f"the plug-in follows only {SPREAD_FILTER} and {FAILURE_FILTER}",
             [SPREAD_FILTER, FAILURE_FILTER],
         ),
-        Only("advantage_estimator", "the job computes the advantages; set it to grpo or gspo", ["grpo", "gspo"]),
-        Only("advantage_estimator", f"{PART_OF_A_ROLLOUT}; set it to grpo", ["grpo"], "split"),
+        Only(
+            "advantage_estimator",
+            "the job computes the advantages; set it to grpo or gspo, or to ppo for a critic",
+            ["grpo", "gspo", "ppo"],
+        ),
+        Only("advantage_estimator", f"{PART_OF_A_ROLLOUT}; set it to grpo or ppo", ["grpo", "ppo"], "split"),
         Only("use_session_server", "focus records the calls of an agent program itself; remove it"),
         Only("tito_model", "focus keeps the tokens of a conversation itself; remove it", ["default"]),
         Only("chat_template_path", "focus reads the chat template in the folder of --hf-checkpoint; put it there"),
