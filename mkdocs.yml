@@ -45,6 +45,7 @@ nav:
       - reference/warnings.md
       - reference/glossary.md
       - reference/gradients.md
+      - reference/recipes.md
       - reference/formats.md
       - reference/*
   - Project:
