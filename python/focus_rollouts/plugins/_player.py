@@ -237,6 +237,11 @@ class Player:
         while self._running:
             self._running.popitem()[1].job.close()
 
+    def make_way(self) -> None:
+        """Closes all jobs, and keeps their workers connected for the jobs that replace them."""
+        for name in list(self._running):
+            self._make_way(name)
+
     def _make_way(self, name: str) -> None:
         """Closes a job, and keeps its workers connected for the job that replaces it."""
         job = self._running.pop(name).job

@@ -251,7 +251,7 @@ class StreamTest(Slime):
     def test_its_filter_replaces_groups(self):
         (self.dir / "even.py").write_text(SAME_FOR_EVEN_NUMBERS)
         path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
-        self.train(Scene(job=("env=null", f"reward={self.dir / 'even.py'}")), {"dynamic_sampling_filter_path": path})
+        self.train(Scene(), {"dynamic_sampling_filter_path": path, "focus_set": [f"reward={self.dir / 'even.py'}"]})
         spreads = {name: len({row["reward"] for row in rows}) > 1 for name, rows in self.groups.items()}
         self.assertEqual([spreads[name] for names in self.trained() for name in names], [True] * 8)
         self.assertIn(False, spreads.values())

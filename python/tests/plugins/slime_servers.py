@@ -40,6 +40,19 @@ class _Local(http.server.ThreadingHTTPServer):
         """A job that closes leaves its connections."""
 
 
+class Answers(_Local):
+    """Has a fixed JSON answer for some routes. With None, it closes each connection."""
+
+    def __init__(self, routes: dict[str, object] | None) -> None:
+        self.routes = routes
+        super().__init__()
+
+    def answer(self, method: str, path: str, body: bytes | None) -> tuple[int, bytes]:
+        if self.routes is None:
+            raise ConnectionAbortedError
+        return (200, json.dumps(self.routes[path]).encode()) if path in self.routes else (404, b"{}")
+
+
 class Router(_Local):
     """Lists the engines `urls`, as SGLang's router and that of miles do."""
 
@@ -58,11 +71,17 @@ class Engine(_Local):
     Like SGLang, it does not tell whether it is paused, and it has a route for aborts.
     """
 
+    hides_label = False  # Only /model_info shows it then, which a job does not ask in this dialect.
+
     def __init__(self, behind: str) -> None:
+        self.hidden_label = "default"
         self.behind = behind.removeprefix("http://").removesuffix("/v1")
         super().__init__()
 
     def label(self, text: object) -> None:
+        if self.hides_label:
+            self.hidden_label = str(text)
+            return
         body = json.dumps({"new_version": str(text)}).encode()
         status, answer = ask(self.behind, "POST", "/update_weight_version", body)
         assert status == 200, answer
@@ -73,4 +92,6 @@ class Engine(_Local):
         if path != "/model_info":
             return ask(self.behind, method, path, body)
         status, answer = ask(self.behind, "GET", "/weight_info")
-        return 200, answer if status == 200 else b'{"weight_version": "default"}'
+        if status != 200 or self.hides_label:
+            return 200, json.dumps({"weight_version": self.hidden_label}).encode()
+        return 200, answer

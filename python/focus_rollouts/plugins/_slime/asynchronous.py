@@ -72,22 +72,26 @@ class Asynchronous:
         assert self._stream
         trained: list[_Finished] = []
         stale: list[_Finished] = []
+        filtered = 0
         while len(trained) < self._trainer.args.rollout_batch_size:
             group = self._next(source, limits)
-            has_failed = len(group.played.rollouts) < max(1, self._trainer.least_rollouts())
-            if not has_failed and not passes_filter(group.played, self._trainer.least_spread()):
-                continue
-            is_stale = not has_failed and self._is_stale(group, limits)
-            if is_stale:
+            if self._has_failed(group.played):
+                _retry(group, source, limits)
+            elif not passes_filter(group.played, self._trainer.least_spread()):
+                filtered += 1
+            elif self._is_stale(group, limits):
                 stale.append(group)
-            if not has_failed and not is_stale:
+                _retry(group, source, limits)
+            else:
                 trained.append(group)
-            elif limits.retries:
-                source.add_samples([group.played.places])
         trained.sort(key=lambda group: group.played.places[0].index)
         # The weights after `number` steps train this round.
         metrics = self._stream.step_metrics([g.figures for g in trained], [g.figures for g in stale], number)
+        metrics["focus/dropped/zero_spread"] += filtered
         return [group.played for group in trained], metrics
+
+    def _has_failed(self, group: Played) -> bool:
+        return len(group.rollouts) < max(1, self._trainer.least_rollouts())
 
     def _is_stale(self, group: _Finished, limits: Limits) -> bool:
         return limits.staleness is not None and self._versions.updates_since(group.oldest_version) > limits.staleness
@@ -122,15 +126,22 @@ class Asynchronous:
         ticket, places = prompts[index]
         played = Played(places, group.rows, scored(group.rows))
         self._finished.put(_Finished(ticket, played, group.versions[0], group.figures))
-        return bool(played.rollouts)
+        return not self._has_failed(played)
 
     def _end_stream(self) -> None:
         """Ends the job, because a job cannot change its engines. The finished groups stay, and the open ones begin again."""
         assert self._stream
         self._stream.check()
+        self._player.make_way()
         self._stream.close()
         self._stream = None
         finished = [self._finished.get() for _ in range(self._finished.qsize())]
         for group in finished:
             self._finished.put(group)
         self._unsent = sorted(self._prompts.keys() - {group.ticket for group in finished})
+
+
+def _retry(group: _Finished, source: DataSource, limits: Limits) -> None:
+    """Gives the prompt of an untrained group back to the data source, if the trainer wants that."""
+    if limits.retries:
+        source.add_samples([group.played.places])

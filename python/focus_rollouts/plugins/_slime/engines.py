@@ -69,7 +69,7 @@ def _label(url: str) -> str | None:
     for route in ("/model_info", "/get_model_info"):  # older releases of SGLang have only the second
         try:
             label = get(url + route)["weight_version"]
-        except urllib.error.HTTPError:
+        except (urllib.error.HTTPError, KeyError):
             continue
         except (OSError, http.client.HTTPException):
             return None

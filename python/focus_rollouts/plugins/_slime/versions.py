@@ -25,17 +25,19 @@ class Versions:
         self._label: str | None = None
         # The trainer's finished steps at its start, and at each update since then.
         self._updates: list[int] = []
+        self._is_synchronous = False  # True once a round has shown that train.py runs
 
     def of_round(self, number: int, label: str) -> int:
         """Returns the version of the weights that sample a round of training."""
         # train_async.py begins a round before it trains the one before.
-        at_least = self._last_update_until(number - 1)
+        at_least = number if self._is_synchronous else self._last_update_until(number - 1)
         version = self._read(number, label, at_least, at_most=number)
         if self._updates[-1] < at_least:
             raise JobError(
                 f"the engines should have got the weights of step {at_least}, but their label is still {label!r}, "
                 "so nobody knows which weights they have"
             )
+        self._is_synchronous = self._updates[0] < self._updates[-1] == number
         return version
 
     def of_evaluation(self, number: int, label: str) -> int:

@@ -1,0 +1,150 @@
+"""Which groups the fully asynchronous mode of slime and miles trains. A seed decides the order in which they end."""
+
+import collections
+import random
+import unittest
+from types import SimpleNamespace
+from unittest import mock
+
+from focus_rollouts import JobError
+from focus_rollouts.plugins._samples import blank
+from focus_rollouts.plugins._slime import asynchronous
+from focus_rollouts.plugins._slime.trainer import Limits
+from focus_rollouts.plugins._slime.versions import Versions
+from focus_rollouts.plugins._stream import Group
+
+BATCH, OPEN, ROUNDS = 3, 7, 12
+REWARDS = {"spread": [0.0, 1.0], "equal": [1.0, 1.0], "failed": []}
+
+
+class World:
+    """Stands for the data source and the streams, and keeps the truth about each prompt."""
+
+    def __init__(self, seed):
+        self.random = random.Random(seed)
+        self.taken, self.buffer, self.returned = 0, [], []
+        self.open = {}  # for each prompt, its first version and the function that delivers its group
+        self.ended = []  # the prompt, the outcome and the first version of each group
+        self.dropped = []
+        self.version = None  # None during a pause
+        self.streams = self.most_open = 0
+        self.error = None
+
+    def get_samples(self, count):
+        assert count == 1
+        if self.buffer:
+            return [self.buffer.pop(0)]
+        self.taken += 1
+        return [[SimpleNamespace(index=self.taken, prompt=str(self.taken), label=None, metadata={})]]
+
+    def add_samples(self, groups):
+        self.buffer += groups
+        self.returned += [places[0].index for places in groups]
+
+    def new_stream(self, *_, **__):
+        self.streams += 1
+        return self
+
+    def release(self, version):
+        self.version = version
+
+    def hold(self, interrupt):
+        self.version = None
+        self.end_some()  # a reward can arrive during a pause
+
+    def submit(self, tasks, deliver):
+        for index, task in enumerate(tasks):
+            prompt = int(task["prompt"])
+            assert self.version is not None and prompt not in self.open
+            self.open[prompt] = self.version, lambda group, index=index: deliver(index, group)
+        self.most_open = max(self.most_open, len(self.open))
+        self.end_some(at_least=1)
+
+    def end_some(self, at_least=0):
+        for prompt in self.random.sample(sorted(self.open), min(len(self.open), self.random.randint(at_least, 3))):
+            version, deliver = self.open.pop(prompt)
+            outcome = self.random.choice(["spread", "spread", "equal", "failed"])
+            self.ended.append((prompt, outcome, version))
+            rollouts = [[blank(reward)] for reward in REWARDS[outcome]]
+            assert deliver(Group(rollouts, (version, ROUNDS), f"{prompt}")) == bool(rollouts)
+
+    def check(self):
+        if self.error:
+            raise self.error
+
+    def close(self):
+        self.open.clear()
+
+    def step_metrics(self, trained, dropped, version):
+        self.dropped += map(int, dropped)
+        return {"trained": list(map(int, trained)), "step": version, "focus/dropped/zero_spread": 0}
+
+
+class GroupsTest(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(mock.patch.object(asynchronous, "scored", lambda rollouts: rollouts))
+
+    def start(self, seed, least_spread=None):
+        self.world, self.versions = World(seed), Versions(1)
+        self.enterContext(mock.patch.object(asynchronous, "Stream", self.world.new_stream))
+        trainer = mock.Mock(least_spread=lambda: least_spread, least_rollouts=lambda: 0)
+        trainer.args.rollout_batch_size = BATCH
+        self.player = mock.Mock(**{"file.starts": []})
+        self.mode = asynchronous.Asynchronous(trainer, self.player, self.versions)
+
+    def round(self, number, limits, engine="first"):
+        """Makes a call of train_async.py, and returns the prompts of its groups and its metrics."""
+        version = self.versions.of_round(number, str(max(1, number)))
+        with self.mode.playing({"engine": engine}, version):
+            groups, metrics = self.mode.take(number, self.world, limits)
+        self.assertIsNone(self.world.version, "the job plays between two calls")
+        return [group.places[0].index for group in groups], metrics
+
+    def test_each_group_leaves_in_the_one_way_that_its_facts_decide(self):
+        for seed in range(120):
+            choose = random.Random(seed).choice
+            limits = Limits(OPEN, choose([None, 0, 1]), retries=choose([False, True]))
+            least_spread = choose([None, 1e-6])
+            with self.subTest(seed=seed):
+                self.start(seed, least_spread)
+                self.assert_training(limits, least_spread, replaced_at=choose([None, 1, 5]))
+
+    def assert_training(self, limits, least_spread, replaced_at):
+        world, seen = self.world, 0
+        stale, retried, left = [], [], collections.Counter()
+        for number in range(ROUNDS):
+            engine = "second" if replaced_at is not None and number >= replaced_at else "first"
+            prompts, metrics = self.round(number, limits, engine)
+            expected, filtered = [], 0
+            while len(expected) < BATCH:
+                prompt, outcome, version = world.ended[seen]
+                seen += 1
+                left[prompt] += 1
+                if outcome == "failed":
+                    retried.append(prompt)
+                elif outcome == "equal" and least_spread:
+                    filtered += 1
+                elif limits.staleness is not None and max(0, number - 1) - version > limits.staleness:
+                    stale.append(prompt)
+                    retried.append(prompt)
+                else:
+                    expected.append(prompt)
+            self.assertEqual(prompts, sorted(expected))
+            self.assertEqual(metrics, {"trained": prompts, "step": number, "focus/dropped/zero_spread": filtered})
+        self.assertEqual(world.dropped, stale)
+        self.assertEqual(world.returned, retried if limits.retries else [])
+        self.assertEqual(world.most_open, OPEN)
+        self.assertEqual((world.streams, self.player.make_way.call_count), (2, 1) if replaced_at else (1, 0))
+        # Each prompt that the source has given has left, or waits, or is open, or is back in the source.
+        waiting = [prompt for prompt, _, _ in world.ended[seen:]]
+        found = left + collections.Counter([*waiting, *world.open, *(places[0].index for places in world.buffer)])
+        self.assertEqual(found, collections.Counter([*range(1, world.taken + 1), *world.returned]))
+
+    def test_an_error_reaches_the_trainer_and_leaves_the_job_paused(self):
+        for engine in ("first", "second"):
+            self.start(0)
+            self.round(0, Limits(OPEN))
+            self.world.error = JobError("the disk is full")
+            with self.subTest(engine), self.assertRaisesRegex(JobError, "the disk is full"):
+                self.round(1, Limits(OPEN), engine)
+            self.assertIsNone(self.world.version)

@@ -1,0 +1,129 @@
+"""The rounds of slime's plug-in against `focus serve`, without slime. checkouts_slime_async.py runs slime's own scripts."""
+
+import warnings
+from types import SimpleNamespace
+
+from focus_rollouts import CreditWarning
+from focus_rollouts.plugins._jobfile import JobFile
+from focus_rollouts.plugins._slime import settings
+from focus_rollouts.plugins._slime.rounds import Rounds
+from focus_rollouts.plugins._slime.rules import staleness_warnings
+from focus_rollouts.plugins._slime.trainer import Imported, Limits, Trainer
+from plugged import BY_TOKEN, FOLDS, TASKS, PluginTest
+from slime_servers import Engine, Router
+from test_miles import FLAGS, Flags, Place, Source
+
+HELD_OUT = SimpleNamespace(
+    name="test",
+    path="unused",
+    input_key="prompt",
+    n_samples_per_eval_prompt=2,
+    max_response_len=4,
+    temperature=1.0,
+    top_p=1.0,
+    top_k=None,
+    tool_key=None,
+    label_key=None,
+    metadata_key=None,
+    inject_metadata=lambda _: {"data_source": "numbers"},
+)
+
+
+class WithoutSlime(Trainer):
+    name = "slime"
+    releases = ()
+    imported = Imported(
+        lambda index: Place(index, None, {}), SimpleNamespace, SimpleNamespace, lambda _: TASKS[:1], None, None
+    )
+
+    def follow(self, file):
+        return {}
+
+    def limits(self, engine_count):
+        return Limits(open_groups=3)
+
+
+class RoundsTest(PluginTest):
+    def start(self, *job, **flags):
+        (self.dir / "reward.py").write_text("def compute_score(data_source, solution_str): return len(solution_str)")
+        self.engine = self.enterContext(Engine(self.serve()))
+        self.router = self.enterContext(Router([self.engine.url]))
+        given = {"focus_job": self.job, "focus_set": job, "save": self.dir, "eval_datasets": [HELD_OUT]}
+        address = {"sglang_router_ip": "127.0.0.1", "sglang_router_port": self.router.server_port}
+        self.rounds = Rounds(WithoutSlime(Flags(**FLAGS | given | address | flags)))
+        self.addCleanup(self.rounds.player.close)
+        self.source = Source()
+
+    def versions(self, run):
+        self.rounds.player.close()
+        return {version for row in self.rows(run) for version in row["span_version"] if version}
+
+    def test_a_round_of_train_async_has_the_version_of_its_engines(self):
+        self.start(use_tis=False)
+        self.engine.label(1)
+        with warnings.catch_warnings(action="error", category=CreditWarning):
+            logs = [self.rounds.train(5, self.source).metrics]
+        with self.assertWarnsRegex(CreditWarning, r"add --use-tis \[staleness-uncorrected\]"):
+            logs.append(self.rounds.train(6, self.source).metrics)
+        self.engine.label(2)
+        self.rounds.evaluate(5)
+        logs.append(self.rounds.train(7, self.source).metrics)
+        self.assertEqual([log["focus/staleness/max"] for log in logs], [0, 1, 1])
+        self.assertEqual((self.versions("train-1"), self.versions("eval-test-1")), ({"5", "6"}, {"6"}))
+
+    def test_engines_without_the_checkpoint_do_not_reset_the_state_of_the_job(self):
+        self.start(BY_TOKEN)
+        saved = self.dir / "focus/starts.jsonl"
+        saved.parent.mkdir()
+        saved.write_text('{"version": 3}\n{"version": 5}\n')
+        self.rounds._output = lambda *_: None  # slime cannot train this estimator, but it has a state
+        self.rounds.train(5, self.source)
+        self.assertEqual(self.versions("train-1"), {"0"})
+        self.assertEqual([line[:13] for line in saved.read_text().splitlines()], ['{"version": 3', '{"version": 0'])
+
+    def test_a_worker_stays_when_an_engine_is_replaced_under_open_groups(self):
+        worker, address = self.worker()
+        self.start(use_tis=False, focus_workers={"listen": address})
+        self.engine.label(1)
+        with self.assertWarnsRegex(CreditWarning, "add --use-tis"):
+            outputs = [self.rounds.train_fully_async(number, self.source) for number in (0, 1)]
+        second = self.enterContext(Engine(self.serve()))
+        second.label(2)
+        self.router.urls = [second.url]
+        outputs += [self.rounds.train_fully_async(2, self.source)]
+        second.label(3)
+        outputs += [self.rounds.train_fully_async(3, self.source)]
+        self.assertEqual(len({group[0].index for output in outputs for group in output.samples}), 8)
+        self.assertEqual([output.metrics["focus/rollouts"] for output in outputs], [8] * 4)
+        self.assertEqual(self.versions("train-1"), {"0"})
+        self.assertIn(self.versions("train-2"), ({"1"}, {"2"}, {"1", "2"}))  # a round may find its groups finished
+        self.assertEqual(worker.wait(60), 0)
+
+
+class SettingsTest(PluginTest):
+    def test_the_rules_need_no_slime(self):
+        def problems(**flags):
+            found = settings.follow(Flags(**FLAGS | flags), JobFile(self.job), flags)
+            return [text for text, holds in found.items() if holds]
+
+        self.assertEqual(problems(update_weights_interval=4), [])
+        self.assertRegex(*problems(partial_rollout=True), "^--partial-rollout is True")
+
+    def test_warnings_of_corrections(self):
+        plain, folded = JobFile(self.job), JobFile(self.job, FOLDS)
+        masks = {"use_tis": True, "use_rs": True, "tis_level": "token", "rs_level": "geometric"}
+        for flags, file, is_one_version, advice in [
+            ({}, plain, True, ["add --use-tis"]),
+            ({"use_tis": True}, folded, False, []),
+            ({"use_rollout_logprobs": True}, folded, False, []),
+            ({"keep_old_actor": True}, plain, True, []),
+            ({"keep_old_actor": True}, plain, False, ["add --use-tis"]),
+            ({"use_tis": True, "use_opsm": True}, folded, True, ["remove that flag"]),
+            ({"use_tis": True, "tis_level": "sequence"}, folded, True, ["set `tis_level: token`"]),
+            (masks, folded, True, ["set `rs_level: token`"]),
+            (masks | {"use_rs": False}, folded, True, []),
+            (masks | {"use_opsm": True}, plain, True, []),
+        ]:
+            with self.subTest(flags=flags, is_one_version=is_one_version):
+                texts = staleness_warnings("slime", Flags(**flags), file, is_one_version=is_one_version)
+                self.assertEqual([text.split(": ", 1)[1] for text in texts], advice)
