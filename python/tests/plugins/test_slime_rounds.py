@@ -1,5 +1,6 @@
 """The rounds of slime's plug-in against `focus serve`, without slime. checkouts_slime_async.py runs slime's own scripts."""
 
+import itertools
 import warnings
 from types import SimpleNamespace
 
@@ -11,7 +12,8 @@ from focus_rollouts.plugins._slime.rules import staleness_warnings
 from focus_rollouts.plugins._slime.trainer import Imported, Limits, Trainer
 from plugged import BY_TOKEN, FOLDS, TASKS, PluginTest
 from slime_servers import Engine, Router
-from test_miles import FLAGS, Flags, Place, Source
+from test_miles import FLAGS, Flags, Place
+from waiting import wait_until
 
 HELD_OUT = SimpleNamespace(
     name="test",
@@ -27,6 +29,31 @@ HELD_OUT = SimpleNamespace(
     metadata_key=None,
     inject_metadata=lambda _: {"data_source": "numbers"},
 )
+
+# The reward of the first task breaks, and the second task stays open until the test ends.
+FIRST_BREAKS = """
+import asyncio
+
+async def reward(prompts, completions, **_):
+    if "number 0." in str(prompts):
+        raise ValueError("this task breaks the reward")
+    if "number 1." in str(prompts):
+        await asyncio.Event().wait()
+    return [1.0] * len(prompts)
+"""
+
+
+class Source:
+    """A data source that never repeats a prompt."""
+
+    def __init__(self):
+        self.numbers = itertools.count()
+
+    def get_samples(self, count):
+        return [
+            [Place(4 * n + i, f"Tell me about the number {n}.", {"data_source": "numbers"}) for i in range(4)]
+            for n in itertools.islice(self.numbers, count)
+        ]
 
 
 class WithoutSlime(Trainer):
@@ -80,6 +107,16 @@ class RoundsTest(PluginTest):
         self.rounds.train(5, self.source)
         self.assertEqual(self.versions("train-1"), {"0"})
         self.assertEqual([line[:13] for line in saved.read_text().splitlines()], ['{"version": 3', '{"version": 0'])
+
+    def test_a_failed_group_leaves_while_another_group_is_open(self):
+        (self.dir / "breaks.py").write_text(FIRST_BREAKS)
+        self.start(f"reward={self.dir / 'breaks.py'}", rollout_batch_size=1, global_batch_size=4)
+        self.engine.label(1)
+
+        def has_failed_group():
+            return self.rounds.train_fully_async(0, self.source).metrics["focus/groups"] == 2
+
+        wait_until("a round counts the failed group", has_failed_group)
 
     def test_a_worker_stays_when_an_engine_is_replaced_under_open_groups(self):
         worker, address = self.worker()
