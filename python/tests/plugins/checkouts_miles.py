@@ -2,17 +2,30 @@
 
 import argparse
 import dataclasses
+import itertools
 import json
 import statistics
+import traceback
 from unittest import mock
 
 import miles_on_cpu
 import numpy
+import routed
+import sighted
+import torch
 from contract import ENTROPY, JOBS, KL, SIZE, Bigrams, Contract, every
+from focus_rollouts import trainers
 from focus_rollouts.plugins import miles as plugin
 from focus_rollouts.plugins._miles import settings
 from focus_rollouts.plugins._slime.rules import HOOK
-from miles.ray.rollout.train_data_conversion import _post_process_rewards
+from miles.backends.training_utils.loss_hub.opd import apply_opd_kl_to_advantages
+from miles.ray.rollout.rollout_data_conversion import postprocess_rollout_data
+from miles.ray.rollout.train_data_conversion import (
+    _post_process_rewards,
+    can_schedule_on_rollout_side,
+    convert_samples_to_train_data,
+)
+from miles.rollout.data_source import RolloutDataSource
 from miles.utils.eval_config import EvalDatasetConfig
 from miles.utils.types import Sample
 from plugged import BROKEN, FOLDS, MODEL, TASKS, PluginTest, by_rollout, mean_reward
@@ -43,23 +56,34 @@ class MilesTest(PluginTest):
             *line,
         )
 
-    def run_script(self, script, args, workers):
+    def run_script(self, script, args, workers, router):
         """Returns what miles has logged."""
         logs = []
-        with Router([workers.engines.url]) as router:
-            try:
-                miles_on_cpu.train(script, args, workers, router.server_port, logs)
-            finally:
-                while plugin._started:
-                    plugin._started.popitem()[1].player.close()
+        try:
+            miles_on_cpu.train(script, args, workers, router.server_port, logs)
+        finally:
+            while plugin._started:
+                plugin._started.popitem()[1].player.close()
         return logs
 
-    def train_colocated(self, args, model=None, ranks=RANKS):
+    def train_synchronously(self, args, model=None, ranks=RANKS):
         """Runs train.py with an engine that takes only the label of the weights. Returns the workers and the logs."""
         engine = self.enterContext(Engine(self.serve()))
-        engine.load = lambda label, _: engine.label(label)
-        workers = miles_on_cpu.Workers(model or Bigrams(), engine, ranks)
-        return workers, self.run_script("train.py", args, workers)
+        labels = itertools.count(1)
+        workers = miles_on_cpu.Workers(self.dir, model or Bigrams(), lambda: engine.label(next(labels)), ranks)
+        return workers, self.run_script("train.py", args, workers, self.enterContext(Router([engine.url])))
+
+    def converted(self, args, url):
+        """Returns what miles makes of one round, before it divides that among the ranks."""
+        engine = self.enterContext(Engine(url))
+        args.sglang_router_ip = "127.0.0.1"
+        args.sglang_router_port = self.enterContext(Router([engine.url])).server_port
+        groups = plugin.generate_rollout(args, 0, RolloutDataSource(args)).samples
+        plugin._started.pop(id(args)).player.close()
+        samples, metadata = postprocess_rollout_data(args, groups, None)
+        for sample in samples:
+            sample.validate()
+        return convert_samples_to_train_data(args, samples, metadata, None, trainers.slime_advantages)
 
 
 class MilesContractTest(Contract, MilesTest):
@@ -80,16 +104,16 @@ class MilesContractTest(Contract, MilesTest):
             ),
             *["--use-kl-loss", "--kl-loss-type=k3", f"--kl-loss-coef={KL}", f"--entropy-coef={ENTROPY}"],
         )
-        workers, _ = self.train_colocated(args, self.model)
-        [reward] = workers.rewards
+        workers, _ = self.train_synchronously(args, self.model)
+        [reward] = workers.raw_rewards
         return workers.updates, reward
 
 
 class MilesPluginTest(MilesTest):
     def test_failures_folds_and_evaluations_over_two_steps(self):
         line = ["--num-rollout=2", "--eval-interval=1", "--eval-prompt-data", "test", self.dir / "tasks.jsonl"]
-        args = self.arguments(FOLDS, *line, "--use-miles-router", tasks=[*TASKS[:3], BROKEN])
-        workers, logs = self.train_colocated(args)
+        args = self.arguments(FOLDS, *line, "--use-miles-router", "--colocate", tasks=[*TASKS[:3], BROKEN])
+        workers, logs = self.train_synchronously(args)
         self.assertEqual(len(workers.updates), 2)
         self.assert_played(self.rows(), {0, 1}, 1.0, rollouts=2 * 3 * SIZE)  # the broken task has no rows
         held_out = self.rows("eval-test-1")
@@ -103,7 +127,7 @@ class MilesPluginTest(MilesTest):
         updates = {}
         for backend in "megatron", "fsdp":
             args = self.arguments([], f"--train-backend={backend}", "--num-steps-per-rollout=2")
-            updates[backend] = self.train_colocated(args, ranks=2)[0].updates
+            updates[backend] = self.train_synchronously(args, ranks=2)[0].updates
         self.assertEqual(len(updates["fsdp"]), 2)
         for one, other in zip(*updates.values(), strict=True):
             self.assertCountEqual(one.sequences, other.sequences)
@@ -112,29 +136,30 @@ class MilesPluginTest(MilesTest):
     def test_folds_are_refused_where_they_would_add_updates(self):
         args = self.arguments(FOLDS, "--train-backend=fsdp")
         with self.assertRaisesRegex(ValueError, "with --train-backend fsdp, miles counts each training sequence"):
-            self.train_colocated(args)
+            self.train_synchronously(args)
         with (
             mock.patch.object(settings, "split_problems", return_value={}),
             mock.patch("focus_rollouts.plugins._miles.trainer.split_problems", return_value={}),
         ):
-            self.assertGreater(len(self.train_colocated(args)[0].updates), 1)
+            self.assertGreater(len(self.train_synchronously(args)[0].updates), 1)
 
     def test_a_dynamic_global_batch_is_refused_because_miles_would_fail(self):
         args = self.arguments(
             [], "--use-dynamic-global-batch-size", "--use-dynamic-batch-size", "--max-tokens-per-gpu=99"
         )
         with self.assertRaisesRegex(ValueError, "--use-dynamic-global-batch-size is True"):
-            self.train_colocated(args)
-        with (
-            mock.patch("focus_rollouts.plugins._miles.trainer.follow", return_value={}),
-            self.assertRaises(AssertionError),
-        ):
-            self.train_colocated(args)
+            self.train_synchronously(args)
+        with mock.patch("focus_rollouts.plugins._miles.trainer.follow", return_value={}):
+            try:
+                self.train_synchronously(args)
+            except AssertionError:
+                told = traceback.format_exc()
+        self.assertIn("assert args.use_dynamic_global_batch_size ==", told)
 
     def test_the_advantages_are_those_of_miles(self):
         for number, line in enumerate([[], ["--disable-grpo-std-normalization"]], start=1):
             args = self.arguments([], *line)
-            self.train_colocated(args)
+            self.train_synchronously(args)
             groups = by_rollout(self.rows(f"train-{number}"))
             self.assertGreater(max(statistics.pstdev(one[0] for one in group) for group in groups), 0)
             for group in groups:
@@ -161,3 +186,46 @@ class MilesPluginTest(MilesTest):
             plugin._rounds(self.arguments([], *line))
 
         self.assert_only_its_default_passes(start, [], [["--rollout-seed=1"]], "miles.*", "--rollout-seed")
+
+
+class ArraysTest(MilesTest):
+    def test_it_replays_experts(self):
+        line = ["--use-rollout-routing-replay", f"--hf-checkpoint={routed.model(self.dir)}"]
+        args = self.arguments(FOLDS, *line, tasks=[*TASKS[:3], BROKEN])
+        out = self.converted(args, self.enterContext(routed.server(*routed.SGLANG, "--reply=chain:3")))
+        self.assertEqual({any(mask) for mask in out["loss_masks"]}, {False, True})
+        for ids, mask, experts in zip(out["tokens"], out["loss_masks"], out["rollout_routed_experts"], strict=True):
+            self.assertEqual(experts.dtype, numpy.int32)
+            if any(mask):
+                routed.assert_experts(ids, experts)
+
+    def test_it_distils_from_the_teacher_of_the_job(self):
+        args = self.arguments([*FOLDS, "teacher=tinylm"], "--use-opd", "--opd-type=sglang")
+        out = self.converted(args, self.serve())
+        teacher, student = (list(map(torch.tensor, out[f"{name}_log_probs"])) for name in ("teacher", "rollout"))
+        advantages = [torch.zeros_like(one) for one in student]
+        apply_opd_kl_to_advantages(args, {"teacher_log_probs": teacher}, advantages, student)
+        self.assertLess(torch.cat(teacher).min(), -1)
+        self.assertLess(torch.cat(advantages).abs().max(), 1e-3)  # the teacher is the same model
+
+
+class PicturesTest(sighted.SightedTest, MilesTest):
+    def test_each_row_has_its_tensors_and_miles_takes_its_older_split(self):
+        args = self.arguments([], f"--hf-checkpoint={sighted.model()}", '--multimodal-keys={"image": "shots"}')
+        tasks = [
+            {
+                "text": f"<image>{sighted.QUESTION}",
+                "shots": [str(self.dir / f"{n}.png")],
+                "metadata": {"data_source": name},
+            }
+            for n, name in [(0, "any"), (0, "broken"), (1, "any"), (1, "any")]
+        ]
+        (self.dir / "tasks.jsonl").write_text("\n".join(map(json.dumps, tasks)))
+        with mock.patch("miles.utils.processing_utils.process_vision_info"):  # it needs qwen_vl_utils
+            out = self.converted(args, self.url)
+        rows = list(zip(out["tokens"], out["rollout_log_probs"], out["multimodal_train_inputs"], strict=True))
+        self.assert_pixels(row for row, mask in zip(rows, out["loss_masks"]) if any(mask))
+        layout = dict.fromkeys(["dp_size", "cp_size", "vpp_size", "microbatch_group_size_per_vp_stage"], 1)
+        self.assertFalse(can_schedule_on_rollout_side(args, out, layout))
+        del out["multimodal_train_inputs"]
+        self.assertTrue(can_schedule_on_rollout_side(args, out, layout))

@@ -14,6 +14,7 @@ import statistics
 from types import SimpleNamespace
 from unittest import mock
 
+import slime_training
 import torch
 from contract import Update, key, scores, take_gradient
 from plugged import without
@@ -84,28 +85,24 @@ class Actor:
         return SimpleNamespace(remote=lambda *args, **more: asyncio.ensure_future(call(*args, **more)))
 
 
-class Workers:
+class Workers(slime_training.Workers):
     """Stands for miles' Megatron workers. The ranks take turns on one model.
 
-    engines: has `load(label, weights)`. checkpoint: the number of steps that `model` has had.
+    send: gives the weights to the engines. rate: the learning rate.
     """
 
-    def __init__(self, model, engines, ranks=1, rate=0.0, checkpoint=0):
-        self.model, self.engines, self.ranks, self.rate = model, engines, ranks, rate
-        self.steps = checkpoint
-        self.label = 0
-        self.updates, self.weights_before_updates, self.rewards = [], [], []
-        self.versions = {checkpoint: self.weights()}
-
-    def weights(self):
-        return copy.deepcopy(self.model.state_dict())
+    def __init__(self, folder, model, send, ranks, rate=0.0):
+        super().__init__(folder)
+        self.model, self._send, self.ranks, self.rate = model, send, ranks, rate
+        self.saved = 0  # the steps of the last checkpoint
 
     def join(self, args, rollout_manager, **_):
         self.args, self.manager = args, rollout_manager
         return self
 
     async def init(self):
-        return [self.steps]
+        self.begin_process(self.saved)
+        return [self.saved]
 
     async def set_rollout_manager(self):
         layout = {"dp_size": self.ranks}
@@ -114,11 +111,11 @@ class Workers:
         await self.manager.set_train_parallel_config.remote(layout)
 
     async def update_weights(self, rollout_id=None):
-        self.label += 1
-        await asyncio.to_thread(self.engines.load, self.label, self.weights())
+        await asyncio.to_thread(self._send)
         await self.manager.set_weight_version.remote(self.label)
 
     async def save_model(self, rollout_id, force_sync):
+        self.saved = rollout_id + 1
         pathlib.Path(self.args.save, "latest_checkpointed_iteration.txt").write_text(str(rollout_id))
 
     async def offload(self):
@@ -128,8 +125,7 @@ class Workers:
 
     async def train(self, rollout_id, pack):
         await asyncio.to_thread(self._train, pack["data_ref"])
-        self.steps += 1
-        self.versions[self.steps] = self.weights()
+        self.versions[rollout_id + 1] = self.weights
 
     def _train(self, shards):
         iterators = []
@@ -141,14 +137,14 @@ class Workers:
                 shard["log_probs"], shard["ref_log_probs"], _ = self._forward(shard)
             loss.compute_advantages_and_returns(self.args, shard)
             iterators.append(iterator)
-        self.rewards.append(statistics.fmean(shard["raw_reward"]))  # as its `log_rollout_data` averages a list
+        self.raw_rewards.append(statistics.fmean(shard["raw_reward"]))  # as its `log_rollout_data` averages a list
         for count, size in zip(counts, data.get_num_rollouts(self.args, shard, len(counts)), strict=True):
             names = ["tokens", "total_lengths", "response_lengths", "loss_masks", "log_probs", "ref_log_probs"]
             names += ["advantages", "rollout_log_probs", "rollout_mask_sums"]
             self._update([one.get_next(names) for one in iterators for _ in range(count)], count, size)
 
     def _update(self, batches, count, size):
-        self.weights_before_updates.append(self.weights())
+        self.before_updates.append(self.weights)
         # Each micro-batch has the divisor 1, or its number of tokens. Megatron divides the gradient by their sum.
         total = 0
         for batch in batches:
@@ -163,6 +159,7 @@ class Workers:
             for one in self.model.parameters():
                 one.grad /= total
                 one -= self.rate * one.grad
+        self.weights = {name: one.detach().clone() for name, one in self.model.named_parameters()}
         keys = [key(*pair) for batch in batches for pair in zip(batch["tokens"], batch["loss_masks"])]
         self.updates.append(Update(keys, take_gradient(self.model)))
 

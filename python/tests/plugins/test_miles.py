@@ -131,6 +131,14 @@ class SettingsTest(PluginTest):
                 self.assertIn("needs whole updates", self.problems(**flags, global_batch_size=6))
         self.assertEqual(self.problems(global_batch_size=6), "")
 
+    def test_folds_must_not_decide_on_a_partial_update(self):
+        partial = {"allow_partial_train_step": True}
+        self.assertIn("folds would decide", self.problems(*FOLDS, **partial, global_batch_size=7))
+        self.assertEqual(self.problems(**partial, global_batch_size=7), "")
+        self.assertEqual(self.problems(*FOLDS, global_batch_size=7), "")
+        for size in 6, 8:
+            self.assertEqual(self.problems(*FOLDS, **partial, global_batch_size=size), "")
+
     def test_a_flag_that_would_change_the_rows_unseen_is_named(self):
         for name, value in {
             "fully_async": True,

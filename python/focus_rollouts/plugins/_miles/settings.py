@@ -28,6 +28,7 @@ KNOWN = Known(
         use_rollout_routing_replay opd_type multimodal_keys rollout_skip_special_tokens use_miles_router
         pause_generation_mode max_weight_staleness async_max_concurrent_samples async_unused_samples_handler
         train_backend indep_dp delay_split_train_data_by_dp update_weights_interval debug_skip_weight_update lambd
+        allow_partial_train_step
     """,
     harmless="""
         actor_num_* critic_* rollout_num_gpus* num_gpus_per_node colocate offload* stream_optimizer_state_* distributed_*
@@ -47,7 +48,7 @@ KNOWN = Known(
 
         num_rollout num_epoch rollout_global_dataset data_source_path prompt_data input_key label_key metadata_key
         tool_key start_rollout_id global_batch_size num_steps_per_rollout micro_batch_size balance_*
-        max_tokens_per_gpu allow_partial_train_step disable_rollout_trim_samples
+        max_tokens_per_gpu disable_rollout_trim_samples
 
         eval_function_path eval_interval skip_eval_before_train eval_max_prompt_len eval_num_gpus_per_engine
         eval_hf_dir eval_max_in_flight eval_overflow_policy eval_keep_snapshots

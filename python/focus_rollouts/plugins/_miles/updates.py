@@ -24,12 +24,27 @@ def split_problems(args: Namespace, *, has_parts: bool, has_pictures: bool) -> d
     }
     cause = " and ".join(name for name, holds in causes.items() if holds)
     if not cause:
-        return {}
+        return _partial_step_problems(args) if has_parts else {}
     # miles cuts off the rest of a batch only if its samples do not name their rollouts.
-    rest = args.rollout_batch_size * args.n_samples_per_prompt % args.global_batch_size
     return {
         f"with {cause}, miles counts each training sequence as a rollout, but {PART_OF_A_ROLLOUT}: "
         "train without that, or use a job without folds and sub-agents that has `policy.history: keep`": has_parts,
         f"with {cause}, miles needs whole updates: make --global-batch-size divide "
-        "--rollout-batch-size times --n-samples-per-prompt": rest,
+        "--rollout-batch-size times --n-samples-per-prompt": _rest(args),
     }
+
+
+def _partial_step_problems(args: Namespace) -> dict[str, object]:
+    """miles trains the rest of a batch only if that has a sequence for each rank, so folds could add an update."""
+    if not args.allow_partial_train_step:
+        return {}
+    most_ranks = args.actor_num_nodes * args.actor_num_gpus_per_node
+    return {
+        "with --allow-partial-train-step, folds would decide whether the last update happens: remove it, "
+        "or leave that update at least one rollout for each GPU": 0 < _rest(args) < most_ranks
+    }
+
+
+def _rest(args: Namespace) -> int:
+    """Returns the number of a batch's rollouts that do not fill an update."""
+    return int(args.rollout_batch_size * args.n_samples_per_prompt % args.global_batch_size)
