@@ -132,7 +132,13 @@ class Training(async_contract.Training, VerlTrainerTest):
         self.assertEqual(log["training/off_policy/trajectory_staleness_worst/max"], staleness)
 
     def assert_restarted(self):
-        self.assertIn("train-1", {run for names in self.trained()[-UPDATES:] for run, _ in names})
+        firsts = [self.groups[name][0] for names in self.trained() for name in names]
+        prompts = [tuple(row["token_ids"][: row["prompt_len"]]) for row in firsts]
+        self.assertEqual(len(set(prompts)), len(prompts), "a prompt was trained twice")
+        if (
+            self.scene.mode == SEPARATE
+        ):  # A colocated job is paused in a step, so its checkpoint may have no finished group.
+            self.assertIn("train-1", {run for names in self.trained()[-UPDATES:] for run, _ in names})
 
     def assert_open_groups_can_begin_again(self):
         states = {tag["status"] for tag in self.queue.kv_list()["train"].values()}
