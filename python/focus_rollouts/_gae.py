@@ -34,7 +34,7 @@ def of_sequence(mask: ArrayLike, target: float, values: ArrayLike, lam: float, c
     values: for each entry of `mask`, the critic's output before that token is chosen.
     """
     check_lambdas(lam, critic_lam)
-    trained, all_values = np.asarray(mask, np.bool_), np.asarray(values, np.float64)
+    trained, all_values = np.asarray(mask, np.bool_), as_floats(values)
     if all_values.shape != trained.shape:
         raise ValueError(f"the values have the shape {all_values.shape}: pass {len(trained)}, one for each token")
     own = all_values[trained]
@@ -45,6 +45,13 @@ def of_sequence(mask: ArrayLike, target: float, values: ArrayLike, lam: float, c
     advantages[trained] = _discounted_sums(errors, lam)
     returns[trained] = own + _discounted_sums(errors, critic_lam)
     return Targets(advantages, returns)
+
+
+def as_floats(values: ArrayLike) -> NDArray[np.float64]:
+    """Also takes a tensor of torch that NumPy cannot read: one with gradients, on a GPU or in bfloat16."""
+    if hasattr(values, "detach"):
+        values = values.detach().cpu().double()
+    return np.asarray(values, np.float64)
 
 
 def check_lambdas(lam: float, critic_lam: float) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from numpy.typing import ArrayLike
 
@@ -22,14 +22,14 @@ def gae(
     It raises `ValueError` for a job that a critic cannot train, such as a tree.
 
     rows: Training sequences, in any order.
-    values: T numbers for each trainable sequence. `values[i][t]` is the critic's output at token t − 1 of sequence i.
+    values: T numbers for each trainable sequence, which may be a tensor of torch. `values[i][t]` is the critic's output at token t − 1 of sequence i.
     lam: The λ of the advantages. With 1, they are unbiased with any critic.
     critic_lam: The λ of the returns, which the critic learns.
     """
     check_lambdas(lam, critic_lam)
     sequences, of_sequences = list(rows), list(values)
-    if sequences and isinstance(sequences[0], list):
-        raise TypeError("gae takes training sequences, not groups: pass one group, or `batch.rows()`")
+    if not all(isinstance(row, Mapping) for row in sequences):
+        raise TypeError("gae takes a list of training sequences, such as one group. A pack has its own method `gae`")
     if len(sequences) != len(of_sequences):
         raise ValueError(
             f"there are {len(sequences)} sequences and {len(of_sequences)} lists of values: "

@@ -59,7 +59,7 @@ class Pack:
         """
         if self._critic_problem:
             raise ValueError(self._critic_problem)
-        all_values = np.asarray(values, np.float64)
+        all_values = _gae.as_floats(values)
         if all_values.shape != self.rows.shape:
             raise ValueError(f"the values have the shape {all_values.shape}: pass {len(self.rows)}, one for each term")
         # A pack has all terms of a sequence, side by side and in the order of its tokens.

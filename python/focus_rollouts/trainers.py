@@ -98,9 +98,14 @@ def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], li
     """Returns the rewards and the advantages of focus, for slime's `--custom-reward-post-process-path`.
 
     Without it, slime takes the whole batch as one group if the number of sequences is not the planned one.
+    With `--advantage-estimator ppo`, it gives each sequence's `return` in place of its advantage, for the critic.
 
     args, samples: What slime passes to that function.
     """
+    if getattr(args, "advantage_estimator", None) == "ppo":
+        # The converter's reward is the return already. The plug-in's is for the log, and lacks the penalties.
+        returns = [sample.metadata.get("focus_return", sample.reward) for sample in samples]
+        return [sample.reward for sample in samples], returns
     advantages = [sample.metadata.get("focus_advantage") for sample in samples]
     if None in advantages:
         raise ValueError(
@@ -113,8 +118,7 @@ def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], li
 def slime_gae(args: Any, rollout_data: dict[str, Any]) -> None:
     """Applies the rules of `gae` with λ = `--lambd`, for slime's `--custom-advantage-function-path`.
 
-    slime's own GAE counts observations as steps. The job needs `credit: critic`, so that `slime_advantages` passes on
-    each sequence's `return`.
+    slime's own GAE counts observations as steps. Use it together with `slime_advantages`.
 
     args, rollout_data: What slime passes to that function.
     """
@@ -126,8 +130,8 @@ def slime_gae(args: Any, rollout_data: dict[str, Any]) -> None:
     columns = (rollout_data[name] for name in ("values", "loss_masks", "rewards", "total_lengths", "response_lengths"))
     for own, mask, target, *lengths in zip(*columns, strict=True):
         # With context parallelism, a rank has only its part of the values.
-        values = all_gather_with_cp(own, *lengths).detach().float()
-        found = _gae.of_sequence(mask.cpu(), target, values.cpu(), args.lambd, args.lambd)
+        values = all_gather_with_cp(own, *lengths).float()
+        found = _gae.of_sequence(mask.cpu(), target, values, args.lambd, args.lambd)
         rollout_data["advantages"].append(slice_log_prob_with_cp(values.new_tensor(found.advantages), *lengths))
         rollout_data["returns"].append(slice_log_prob_with_cp(values.new_tensor(found.returns), *lengths))
 

@@ -94,8 +94,9 @@ class GaeTest(unittest.TestCase):
         }.items():
             with self.subTest(why), self.assertRaisesRegex(ValueError, why):
                 gae(*arguments)
-        with self.assertRaisesRegex(TypeError, "not groups"):
-            gae([[row]], [[0] * size])
+        for wrong in [[row]], row, pack([row]):
+            with self.assertRaisesRegex(TypeError, "takes a list of training sequences"):
+                gae(wrong, [[0] * size])
 
 
 # Each job that a critic cannot train, with the key that the error must name.

@@ -14,9 +14,12 @@ import runs
 import torch
 from focus_rollouts import Run, gae, trainable, trainers
 from focus_rollouts.plugins._jobfile import JobFile
+from focus_rollouts.plugins._samples import scored
 from focus_rollouts.plugins._slime.critic import GAE
 from focus_rollouts.plugins._slime.rules import HOOK, sampling
+from focus_rollouts.plugins._slime.samples import Converter
 from focus_rollouts.plugins._slime.settings import follow
+from test_miles import Place
 
 PPO = {
     "advantage_estimator": "ppo",
@@ -40,11 +43,11 @@ GRPO = {"advantage_estimator": "grpo", "custom_advantage_function_path": None, "
 
 
 def folded_rows():
-    """Returns sequences with observations and penalties, of a job for a critic."""
+    """Returns sequences with observations and penalties. Their own advantages are those of GRPO."""
     folds = (
         "context={kind: summarize, trigger: {kind: turns, every: 2}, max_reply_tokens: 32, structured_summary: true}"
     )
-    rows = list(filter(trainable, Run(runs.play("notes", folds, "credit=critic", "search.size=1")).rows()))
+    rows = list(filter(trainable, Run(runs.play("notes", folds, "search.size=2")).rows()))
     assert any(row["return"] != row["reward"] for row in rows)
     assert any(0 in row["loss_mask"][row["prompt_len"] :] for row in rows)
     return rows
@@ -56,7 +59,7 @@ def with_values(rows):
     values = [torch.randn(len(row["token_ids"]), generator=generator) for row in rows]
     samples = [SimpleNamespace(**trainers.slime(row)) for row in rows]
     return {
-        "rewards": trainers.slime_advantages(None, samples)[1],
+        "rewards": trainers.slime_advantages(Namespace(**PPO), samples)[1],
         "loss_masks": [torch.tensor(sample.loss_mask) for sample in samples],
         "total_lengths": [len(sample.tokens) for sample in samples],
         "response_lengths": [sample.response_length for sample in samples],
@@ -133,6 +136,19 @@ class HookTest(unittest.TestCase):
         assert_follows_gae(
             rows, values, 0.95, *([own.flip(0) for own in data[key]] for key in ("advantages", "returns"))
         )
+
+    def test_gae_takes_the_tensors_of_a_model(self):
+        rows = folded_rows()
+        values = [own.bfloat16().requires_grad_() for own in with_values(rows)[1]]
+        numpy.testing.assert_equal(gae(rows, values, 0.9), gae(rows, [own.tolist() for own in values], 0.9))
+
+    def test_the_plug_in_logs_the_reward_and_passes_on_the_return(self):
+        rows = folded_rows()
+        converter = Converter(mock.Mock(), JobFile(os.devnull))
+        sequences = [one for row in rows for one in scored([row | {"is_last_row": 1}])[0]]
+        samples = [converter._filled(Place(0, "", {}), one) for one in sequences]
+        got = trainers.slime_advantages(Namespace(**PPO), samples)
+        self.assertEqual(got, ([row["reward"] for row in rows], [row["return"] for row in rows]))
 
     def test_it_refuses_what_it_cannot_follow(self):
         data, _ = with_values(folded_rows())

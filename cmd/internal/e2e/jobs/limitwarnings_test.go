@@ -57,6 +57,13 @@ func TestGroupsOfOneNeedMoreEvidenceOfAConstantReward(t *testing.T) {
 	}
 }
 
+func TestNoTaskRestsWithACritic(t *testing.T) {
+	file := walkingJob(t, `"", 1.0, True`, "credit: critic")
+	sum := ran(t, file, "--out", newDir(t), "--set", "tasks.epochs=4", "--set", "tasks.max_rest=8")
+	assert.Contains(t, warningOf(sum.Notices, notice.KeyUnused), "a critic learns from every group")
+	assert.EqualValues(t, 4, sum.Groups)
+}
+
 func TestTheLimitThatEndsMostRolloutsIsNamed(t *testing.T) {
 	const unpaid, paid = `"On.", 0.0, False`, `"On.", 1.0, False`
 	for name, c := range map[string]struct{ step, keys, want string }{

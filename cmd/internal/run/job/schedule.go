@@ -116,6 +116,9 @@ func (sc *Schedule) unusedMaxRest() string {
 	if !o.Remembers() {
 		return ""
 	}
+	if KindOf(&sc.plan.registry.Estimators, sc.plan.Config.Credit).ForCritic {
+		return "tasks.max_rest has no effect, because a critic learns from every group: remove it"
+	}
 	if sc.algorithm.Strategy.Rollouts == 1 {
 		return "tasks.max_rest has no effect, because a single rollout always has zero variance: set search.size to 2 or more"
 	}

@@ -1,6 +1,6 @@
 """The rules for --advantage-estimator ppo, with which slime and miles train a critic.
 
-The job's advantage is then each sequence's `return`, and the trainer takes it as that sequence's reward. miles' own GAE
+`trainers.slime_advantages` then gives the trainer each sequence's `return` as that sequence's reward. miles' own GAE
 has the rule of `focus_rollouts.gae`. slime's counts observations as steps, so its hook must replace it.
 """
 

@@ -101,7 +101,7 @@ class Converter:
             reward=sample.reward,
             status=place.Status.TRUNCATED if sample.truncated else place.Status.COMPLETED,
             rollout_id=place.index,
-            metadata=place.metadata | {"focus_advantage": advantage},
+            metadata=place.metadata | {"focus_advantage": advantage, "focus_return": sample.target},
             **for_slime(sample.experts, sample.kept),
             **more,
         )

@@ -32,7 +32,7 @@ def estimate(batch: KVBatchMeta, targets: Mapping[str, float], lam: float) -> KV
     advantages, returns = [], []
     for key, mask, values in zip(batch.keys, masks, stored["values"].unbind(), strict=True):
         if mask.any():
-            pair = _gae.of_sequence(mask.numpy(), targets[key], values.double().numpy(), lam, lam)
+            pair = _gae.of_sequence(mask.numpy(), targets[key], values, lam, lam)
             own_advantages, own_returns = map(torch.from_numpy, pair)
         else:  # Padding and blank sequences have no target, and neither loss reads their numbers.
             own_advantages = own_returns = torch.zeros(len(mask), dtype=torch.float64)
