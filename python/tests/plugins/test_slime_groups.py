@@ -29,9 +29,11 @@ class World:
         self.version = None  # None during a pause
         self.streams = self.most_open = 0
         self.error = None
+        self.finished = None  # the queue of the code under test
 
     def get_samples(self, count):
         assert count == 1
+        assert self.finished.empty(), "a prompt begins while a finished group waits"
         if self.buffer:
             return [self.buffer.pop(0)]
         self.taken += 1
@@ -74,6 +76,7 @@ class World:
 
     def close(self):
         self.open.clear()
+        self.error = None
 
     def step_metrics(self, trained, dropped, version):
         self.dropped += map(int, dropped)
@@ -91,6 +94,7 @@ class GroupsTest(unittest.TestCase):
         trainer.args.rollout_batch_size = BATCH
         self.player = mock.Mock(**{"file.starts": []})
         self.mode = asynchronous.Asynchronous(trainer, self.player, self.versions)
+        self.world.finished = self.mode._finished
 
     def round(self, number, limits, engine="first"):
         """Makes a call of train_async.py, and returns the prompts of its groups and its metrics."""
