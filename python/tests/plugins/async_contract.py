@@ -177,8 +177,11 @@ class Training:
             staleness = step - min(int(version) for row in rows for version in row["span_version"] if version)
             self.assertEqual(log["focus/rollouts"], len(rollouts) + failed[step] * contract.SIZE)
             self.assertAlmostEqual(log["focus/reward/mean"], mean_reward(rows), places=5)
-            self.assertEqual(log["focus/staleness/max"], staleness)
+            self.assert_staleness(log["focus/staleness/max"], staleness, step, rows)
             self.assert_own_log(log, mean_reward(rows), staleness)
+
+    def assert_staleness(self, logged, of_oldest_token, step, rows):
+        self.assertEqual(logged, of_oldest_token)
 
 
 class AsyncContract(Training):

@@ -18,6 +18,7 @@ from async_contract import GRADIENT_ERROR, LOGPROB_GAP, SECONDS_PER_TOKEN, Async
 from async_servers import Server, made_up_weights
 from focus_rollouts import JobError, trainable
 from focus_rollouts.plugins._slime.versions import Versions
+from focus_rollouts.plugins._stream import Stream
 from plugged import FOLDS, MODEL, mean_reward
 from slime_servers import Engine, Router
 from transformers import AutoModelForCausalLM
@@ -119,10 +120,31 @@ class SlimeTraining(Training):
         self.router = self.enterContext(Router([self.engines[0].url]))
         self.workers = Workers(self.dir, self.backward if self.has_gradients else None)
         self.requests_at_updates = []
+        self.note_versions_at_submission()
         tasks = map(self.scene.task, range(1, PROMPTS + 1))
         rows = [{"text": task["prompt"], "metadata": {"data_source": task["data_source"]}} for task in tasks]
         (self.dir / "tasks.jsonl").write_text("\n".join(map(json.dumps, rows)))
         (self.dir / "held_out.jsonl").write_text(json.dumps(rows[-1]))
+
+    def note_versions_at_submission(self):
+        self.submitted_at = {}  # by the ids of the groups
+        submit = Stream.submit
+
+        def noting(stream, tasks, deliver):
+            version = stream._version
+
+            def delivering(index, group):
+                self.submitted_at.update({row["group_id"]: version for row in group.rows})
+                return deliver(index, group)
+
+            submit(stream, tasks, delivering)
+
+        self.enterContext(mock.patch.object(Stream, "submit", noting))
+
+    def assert_staleness(self, logged, of_oldest_token, step, rows):
+        """The metric counts from a group's beginning. A group can begin just before a pause, and have no token until its end."""
+        of_submission = step - min(self.submitted_at[row["group_id"]] for row in rows)
+        self.assertIn(logged, range(of_oldest_token, of_submission + 1))
 
     def new_engine(self):
         return self.enterContext(Engine(self.serve(f"--per-token={self.seconds_per_token}s")))
