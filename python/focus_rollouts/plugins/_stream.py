@@ -73,7 +73,7 @@ class Stream:
     def release(self, version: int) -> None:
         """Starts the job, or ends its pause. version: the number of steps that the trainer has finished."""
         self.check()
-        keys = self._without_holding_back(self._find_keys())
+        keys = self._find_keys()
         # `Player.job` would start a new job for other keys, and so end the groups that play.
         if self._job and keys != self._keys:
             raise JobError("the trainer's servers or sampling parameters have changed while groups play")
@@ -153,15 +153,6 @@ class Stream:
             threads = list(self._threads.values())
         for thread in threads:
             thread.join()
-
-    def _without_holding_back(self, keys: Mapping[str, object]) -> Mapping[str, object]:
-        """Returns keys with which a group ends at once, although one of its rollouts has failed.
-
-        A job that can give up holds such a group back until run.concurrency more rollouts are good, or nothing plays.
-        Neither happens in a stream for which the plug-in has lifted that limit. `_count` gives up in the job's place.
-        """
-        is_ours = "run.give_up_after" in keys and not self._player.file.has("run.give_up_after")
-        return {**keys, "run.give_up_after": -1} if is_ours else keys
 
     def _play(
         self,

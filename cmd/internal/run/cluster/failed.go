@@ -65,7 +65,11 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 	}
 	if f == nil {
 		f = &failedGroup{tried: map[*rundir.Worker]bool{}}
-		s.Hold(key, p.atOnce())
+		margin := p.atOnce()
+		if p.tasks[key].streamed {
+			margin = 0
+		}
+		s.Hold(key, margin)
 	}
 	// If all tries of a task fail, one of its groups is written. The group from a worker that is known to work shows
 	// best what is wrong with the task.

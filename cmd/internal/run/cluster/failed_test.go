@@ -27,6 +27,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		// A step is a worker, a task and how it ends. With ? it still plays; with ! the worker leaves after it.
+		// With ~ an asynchronous trainer waits for the task.
 		steps   []string
 		written int
 	}{
@@ -38,6 +39,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 		{"a server breaks at the end", []string{"a1+", "a2-", "b3-", "b2-", "a3-"}, givesUp},
 		{"a bad task while others play", []string{"a1-", "a2+", "a3?"}, 1},
 		{"too soon after a failure", []string{"a1+", "a2-", "a3?"}, 0},
+		{"a streamed group does not wait", []string{"a1+", "a2-~", "a3?"}, 1},
 		{"all fails", []string{"a1-"}, givesUp},
 		{"a reward never works", []string{"a10", "b10"}, givesUp},
 		{"a credit never works", []string{"a1c", "b1c"}, givesUp},
@@ -56,6 +58,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 				g := engine.Group{Task: rollout.Task{ID: rollout.TaskID(step[1:2])}, Results: results[step[2]]}
 				m := p.join(hello{Member: step[:1], Name: step[:1]}, time.Now())
 				p.add(g.Task)
+				p.tasks[g.Task.Key()].streamed = step[3:] == "~"
 				if step[2] != '+' {
 					g.Failure = &rollout.Failure{}
 				}

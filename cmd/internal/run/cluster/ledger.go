@@ -27,6 +27,8 @@ type entry struct {
 	outages int
 	// neverScored says that it was played before and never got a reward. So it says nothing about a worker.
 	neverScored bool
+	// streamed is the answer of [engine.Config.Streamed].
+	streamed bool
 	// deaths are the workers that were lost with it and have not come back.
 	deaths map[*member]bool
 }

@@ -223,9 +223,11 @@ func (p *ownerRun) offerAll(ctx context.Context) {
 			return
 		}
 		broken := p.NeverScored != nil && p.NeverScored(task)
+		streamed := p.Streamed != nil && p.Streamed(task)
 		p.change(func() {
 			p.add(task)
 			p.tasks[task.Key()].neverScored = broken
+			p.tasks[task.Key()].streamed = streamed
 		})
 		_ = p.queue.Offer(ctx, string(task.Key())) // repairQueue offers it again
 	}

@@ -114,6 +114,10 @@ type Config struct {
 	// NeverScored reports whether a task was played before and never got a reward. Its failures are then no
 	// sign that the job should give up. It can be nil.
 	NeverScored func(rollout.Task) bool
+	// Streamed reports whether an asynchronous trainer takes the group of a task as soon as it ends. If that group has
+	// a failure, it does not wait for further good results: it would get stale, and keep its place in the trainer's
+	// limit of open groups. It can be nil.
+	Streamed func(rollout.Task) bool
 	// Worker says that the engine runs on a worker, and so sees only a part of the run. It still gives up after
 	// failures in a row, but holds no group back: its sink runs a [Breaker] for the whole run.
 	Worker bool

@@ -257,7 +257,11 @@ func (e *engine) complete(a *openGroup) {
 		// case it must not be written, so that a resumed run plays it again. On many machines, the coordinator holds it
 		// back. The margin includes the trees that wait for their rewards: they can exceed the concurrency, and may all
 		// still end well.
-		a.breaker.Hold(a, max(e.Concurrency, int(e.Count.InFlight.Load()), e.inFlight+1))
+		margin := max(e.Concurrency, int(e.Count.InFlight.Load()), e.inFlight+1)
+		if e.Streamed != nil && e.Streamed(tree.Task) {
+			margin = 0
+		}
+		a.breaker.Hold(a, margin)
 		e.writeDue(a.source)
 	default:
 		e.write(a)

@@ -74,6 +74,14 @@ func (s *Session) checkAcrossUpdates(source string) error {
 	return nil
 }
 
+// isAcrossUpdates reports whether a task that plays belongs to a call of [Session.PlayAcrossUpdates].
+func (s *Session) isAcrossUpdates(t rollout.Task) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g := s.playing[t.Key()]
+	return g != nil && g.call != nil && g.call.acrossUpdates
+}
+
 // endCallsAcrossUpdates ends those calls, unless all their groups have finished. The caller holds the lock.
 func (s *Session) endCallsAcrossUpdates(err error) {
 	for c := range s.calls {

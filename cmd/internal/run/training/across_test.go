@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -70,6 +72,26 @@ func TestGroupsGoOnAcrossAPause(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, recorded.Steps, 2)
 		require.Empty(t, s.calls)
+	})
+}
+
+func TestAFailedGroupAcrossUpdatesDoesNotWaitForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &model{Policy: scripted.New(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+			if strings.Contains(c.Text(), "7+0") {
+				return nil, errors.New("this task is broken")
+			}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})}
+		s, _ := start(t, m, t.TempDir(), 0, "run.retries=-1")
+		open := openCall(t.Context(), s, 1)
+		failed := openCall(t.Context(), s, 7)
+		require.Empty(t, open)
+		require.Len(t, failed, 1)
+		got := <-failed
+		require.NoError(t, got.err)
+		require.Equal(t, 2.0, got.Metrics["rollouts_failed"])
 	})
 }
 

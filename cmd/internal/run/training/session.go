@@ -167,6 +167,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 	}
 	c.Policy = job.Pausable(c.Policy)
 	c.CreditState = s.creditState
+	c.Streamed = s.isAcrossUpdates
 	c.Demand = func() engine.Demand { return engine.Demand{Groups: int(s.asked.Load() + s.lastSize.Load())} }
 	ofRun := c.Sample
 	c.Sample = func(m tally.Moment, d time.Duration) {
