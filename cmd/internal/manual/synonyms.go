@@ -32,7 +32,9 @@ var synonyms = map[string]string{
 	// Words that users try.
 	"advantages": "trees",
 	"compaction": "folds",
+	"critic":     "training",
 	"image":      "images",
+	"miles":      "training",
 	"multimodal": "images",
 	"segments":   "folds",
 	"servers":    "models",
