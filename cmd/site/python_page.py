@@ -41,6 +41,7 @@ TOPICS = {
         "old_logprobs",
         "importance",
         "whitened",
+        "gae",
         "arrays",
         "Sets",
         "pictures",
@@ -60,6 +61,7 @@ TYPES = [
     "job.Settings",
     "run.Table",
     "row.Method",
+    "_gae.Targets",
     "scoring._SearchNode",
     "plugins._workers.Workers",
 ]

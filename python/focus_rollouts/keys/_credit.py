@@ -71,6 +71,13 @@ class CreditCombine(CreditKeys, total=False):
     """The list of estimators that are added up. At least one is required."""
 
 
+class CreditCritic(CreditKeys, total=False):
+    """the return itself, for a trainer whose critic gives the baseline (PPO); keeps groups of one"""
+
+    kind: Literal["critic"]
+    """the return itself, for a trainer whose critic gives the baseline (PPO); keeps groups of one"""
+
+
 class CreditDistill(CreditKeys, total=False):
     """for each token, the logprob of the `teacher` minus that of the policy; needs no reward"""
 
@@ -273,6 +280,7 @@ class CreditTreerl(CreditKeys, total=False):
 Credit: TypeAlias = (
     CreditBroadcast
     | CreditCombine
+    | CreditCritic
     | CreditDistill
     | CreditDrgrpo
     | CreditFold
@@ -292,6 +300,7 @@ Credit: TypeAlias = (
     | Literal[
         "broadcast",
         "combine",
+        "critic",
         "distill",
         "drgrpo",
         "fold",
