@@ -61,7 +61,6 @@ TYPES = [
     "job.Settings",
     "run.Table",
     "row.Method",
-    "_gae.Targets",
     "scoring._SearchNode",
     "plugins._workers.Workers",
 ]

@@ -1,6 +1,5 @@
 """What plug-ins make of a context manager, a search and a credit in Python."""
 
-
 from focus_rollouts import trainers
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._player import Player
