@@ -234,6 +234,7 @@ class StepReply(TypedDict):
 class StepRequest(TypedDict):
     trained: NotRequired[Sequence[str] | None]
     dropped: NotRequired[Sequence[str] | None]
+    filtered: NotRequired[Sequence[str] | None]
     version: NotRequired[int]
 
 # cmd/internal/run/tally.Successes, which Go writes.

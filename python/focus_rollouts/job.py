@@ -265,13 +265,9 @@ class Job:
             body: _messages.PlayRequest = {**given, "source": source}
             self._json("POST /v1/play/check", body)
 
-    def _record_step(self, trained: Sequence[str], dropped: Sequence[str], version: int) -> dict[str, float]:
-        """Records the figures of the trained and the stale groups as one step, and returns its metrics.
-
-        version: the number of steps that the trainer has finished.
-        """
-        body: _messages.StepRequest = {"trained": list(trained), "dropped": list(dropped), "version": int(version)}
-        return dict(self._json("POST /v1/steps", body)["metrics"])
+    def _record_step(self, step: _messages.StepRequest) -> dict[str, float]:
+        """Records the figures of an asynchronous trainer's groups as one step, and returns its metrics."""
+        return dict(self._json("POST /v1/steps", step)["metrics"])
 
     def evaluate(
         self,

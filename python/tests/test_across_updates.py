@@ -128,7 +128,7 @@ class AcrossUpdatesTest(unittest.TestCase):
 
         later = self.job(version=3)
         with later.paused():
-            metrics = later._record_step(figures, [], 3)
+            metrics = later._record_step({"trained": figures, "dropped": [], "version": 3})
         self.assertEqual(untimed(metrics), untimed(whole.metrics) | {"dropped/stale_share": 0})
         (step,) = self.steps()
         self.assertEqual((step["metrics"], step["taken"]), (metrics, self.steps("whole")[0]["taken"]))

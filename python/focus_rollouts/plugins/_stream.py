@@ -134,16 +134,19 @@ class Stream:
         if self._error:
             raise self._error
 
-    def step_metrics(self, trained: Sequence[str], dropped: Sequence[str], version: int) -> dict[str, float]:
+    def step_metrics(self, trained: list[str], stale: list[str], filtered: list[str], version: int) -> dict[str, float]:
         """Records one step of the trainer in the run, and returns its metrics for the trainer's log.
 
-        trained, dropped: the `figures` of the groups that it has trained, and of those that were too stale.
+        trained, stale, filtered: the `figures` of the groups that it has trained, of those that were too stale, and of
+        those that it has dropped for equal rewards.
         version: the number of steps before it.
         """
         assert self._job
         with self._lock:
             failed, self._failed = self._failed, []
-        metrics = self._job._record_step([*trained, *failed], dropped, version)
+        metrics = self._job._record_step(
+            {"trained": trained + failed, "dropped": stale, "filtered": filtered, "version": int(version)}
+        )
         return {f"focus/{name}": value for name, value in metrics.items()}
 
     def close(self) -> None:

@@ -180,6 +180,8 @@ else:
             self.assertEqual(log["reward_dropped/avg_raw_reward"], 7.0)
             self.assertAlmostEqual(log["reward/avg_raw_reward"], (sum(rewards) + 4 * 7.0) / 20)
             self.assertAlmostEqual(log["focus/reward/mean"], sum(rewards) / 16)
+            self.assertAlmostEqual(log["focus/reward/mean_with_dropped"], log["reward/avg_raw_reward"])
+            self.assertEqual(log["focus/dropped/zero_spread"], 1)
 
         def test_a_failed_group_gets_the_arrays_of_its_batch(self):
             trainer = self.prepare(

@@ -363,5 +363,7 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         for setting in "dynamic_sampling.type=filter", "zero_variance_filter=true":
             with self.subTest(setting), self.assertRaisesRegex(ValueError, "drops a group in which all rollouts fail"):
                 self.trainer(f"trainer.algorithm.{setting}", set=["credit={kind: combine, terms: [{method: mistake}]}"])
+        with self.assertRaisesRegex(ValueError, "nothing would give a baseline"):
+            self.trainer(set=["credit=critic"])
         with self.assertRaisesRegex(ValueError, "policy_loss_type.*would mix them"):
             self.trainer("trainer.algorithm.policy_loss_type=gspo", set=["credit=mine.py"])

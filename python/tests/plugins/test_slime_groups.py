@@ -78,9 +78,9 @@ class World:
         self.open.clear()
         self.error = None
 
-    def step_metrics(self, trained, dropped, version):
+    def step_metrics(self, trained, dropped, filtered, version):
         self.dropped += map(int, dropped)
-        return {"trained": list(map(int, trained)), "step": version, "focus/dropped/zero_spread": 0}
+        return {"trained": list(map(int, trained)), "step": version, "focus/dropped/zero_spread": len(filtered)}
 
 
 class GroupsTest(unittest.TestCase):

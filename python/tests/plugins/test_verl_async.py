@@ -1,5 +1,6 @@
 """What the plug-in refuses and reports under verl's asynchronous trainers. steps_verl_async.py has whole trainings."""
 
+import sys
 import threading
 import warnings
 from unittest import mock
@@ -56,7 +57,7 @@ class StreamTest(VerlTrainerTest):
             with self.assertRaisesRegex(JobError, "2 groups in a row have no reward"):
                 play(BROKEN, is_scored=False)
         self.assertEqual({group.versions for group in groups}, {(5, 5)})
-        metrics = stream.step_metrics([groups[1].figures], [], 5)
+        metrics = stream.step_metrics([groups[1].figures], [], [], 5)
         self.assertEqual(metrics["focus/groups"], 4, "the step has the failed groups too")
 
     def test_groups_that_fail_at_once_do_not_outvote_a_slow_one(self):
@@ -97,6 +98,17 @@ class StreamTest(VerlTrainerTest):
         stream.submit(TASKS[:1], lambda *_: told.set())
         stream.close()
         self.assertFalse(told.is_set())
+
+    def test_a_step_reports_each_evicted_group_once(self):
+        asynchronous = sys.modules["focus_rollouts.plugins._verl.asynchronous"]  # imported with stand-ins for Ray
+        trainer, stream = mock.Mock(global_steps=3), mock.Mock()
+        joined = asynchronous.Asynchronous(trainer, stream)
+        with mock.patch.object(asynchronous, "_extra_fields", lambda keys: [{asynchronous.FIGURES: k} for k in keys]):
+            trainer.replay_buffer._evict_terminal_groups(3, "train", ({"a", "b"}, {"b", "c"}, {"d"}, {}))
+        joined.step_metrics()
+        joined.step_metrics()
+        calls = [mock.call([], ["a_0_0", "b_0_0"], ["c_0_0"], 2), mock.call([], [], [], 2)]
+        self.assertEqual(stream.step_metrics.call_args_list, calls)
 
     def test_a_version_that_is_no_number_is_refused(self):
         self.assertEqual(_stream.versions_of([{"span_version": ["", "10", "9"]}]), (9, 10))

@@ -224,7 +224,7 @@ class Trial(ExitStack):
             while self.policy.weights < jobs.LAST_VERSION:
                 self.update(job)
             groups, figures = zip(*(call.result() for call in calls))
-        metrics = job._record_step(figures, [], jobs.LAST_VERSION)
+        metrics = job._record_step({"trained": figures, "dropped": [], "version": jobs.LAST_VERSION})
         return [dict(row) for group in groups for row in group.rows()], metrics
 
     def checked_run(self) -> Run:

@@ -99,6 +99,8 @@ type Trained struct {
 	// since the last step. They may come from another process.
 	Trained []string `json:"trained"`
 	Dropped []string `json:"dropped"`
+	// Filtered has the figures of the groups that its filter of equal rewards has dropped since the last step.
+	Filtered []string `json:"filtered,omitempty"`
 	// Version is the number of steps that the trainer had finished before this one.
 	Version int `json:"version"`
 }
@@ -114,16 +116,20 @@ func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64
 	if err != nil {
 		return nil, err
 	}
+	filtered, err := groupsOfFigures("filtered", t.Filtered)
+	if err != nil {
+		return nil, err
+	}
 	if err := s.Ready(ctx); err != nil {
 		return nil, err
 	}
 	var step rundir.Step
 	logged := metrics{}
 	s.change(func() {
-		step = s.trainedStep(trained, dropped, t.Version)
+		step = s.trainedStep(trained, withDropped(s.dropped, dropped, filtered), t.Version)
 		logged.addAll("", step.Metrics)
-		for _, source := range sourcesOf(slices.Concat(trained, dropped)) {
-			drops := withStale(dropCounts{}, ofSource(dropped, source))
+		for _, source := range sourcesOf(slices.Concat(trained, dropped, filtered)) {
+			drops := withDropped(dropCounts{}, ofSource(dropped, source), ofSource(filtered, source))
 			logged.addAll(source+"/", s.trainedMetrics(ofSource(trained, source), drops, t.Version))
 		}
 		s.warnOfCost(trained)
@@ -134,8 +140,7 @@ func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64
 }
 
 // trainedStep returns the line of a step, and begins to count for the next one. The caller holds the lock.
-func (s *Session) trainedStep(trained, dropped []*group, version int) rundir.Step {
-	drops := withStale(s.dropped, dropped)
+func (s *Session) trainedStep(trained []*group, drops dropCounts, version int) rundir.Step {
 	s.dropped = dropCounts{}
 	step := rundir.Step{
 		Life: s.life.Number, Updates: s.schedule.updates, Version: rollout.PolicyVersion(strconv.Itoa(version)),
@@ -175,9 +180,12 @@ func (m metrics) staleShare(prefix string) {
 	}
 }
 
-func withStale(d dropCounts, stale []*group) dropCounts {
+func withDropped(d dropCounts, stale, filtered []*group) dropCounts {
 	for _, g := range stale {
 		d.addStale(g.result)
+	}
+	for _, g := range filtered {
+		d.addFiltered(g.result)
 	}
 	return d
 }

@@ -129,6 +129,20 @@ func TestARecordedStepCountsStalenessAndDrops(t *testing.T) {
 	})
 }
 
+func TestFilteredGroupsCountOnlyAsDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s, _ := startWith(t, Config{Version: "7", StepOffset: new(1)}, newModel(), dir)
+		got, err := s.RecordStep(t.Context(), Trained{Trained: []string{shortGroup}, Filtered: []string{olderGroup}, Version: 7})
+		require.NoError(t, err)
+		require.Subset(t, got, map[string]float64{
+			"groups": 1, "reward/mean": 0.5, "reward/mean_with_dropped": 0.75, "dropped/zero_spread": 1, "dropped/stale": 0,
+		})
+		want := map[rollout.TreeID]dataset.Use{"short": {Step: 8}, "older": {Step: 8, Dropped: "zero-spread"}}
+		require.Equal(t, want, stepsIn(t, dir).Uses)
+	})
+}
+
 func TestBadFiguresAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

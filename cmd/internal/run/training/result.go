@@ -122,6 +122,15 @@ func (d *dropCounts) addStale(r *result) {
 	}
 }
 
+// addFiltered counts a group that a trainer has dropped for its equal rewards.
+func (d *dropCounts) addFiltered(r *result) {
+	d.note(r.tree, dataset.InvalidZeroSpread)
+	for _, d := range d.countsFor(r.source) {
+		d.count.Add(&r.count)
+		d.zeroSpread++
+	}
+}
+
 // addUntrainable counts a group that teaches nothing. It returns an error after so many that a batch of this
 // size is not going to be filled.
 func (d *dropCounts) addUntrainable(r *result, size int) error {

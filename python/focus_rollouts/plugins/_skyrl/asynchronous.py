@@ -69,7 +69,9 @@ class AwaitedStream:
 class FullyAsynchronous(FullyAsyncRayPPOTrainer):  # type: ignore[misc, unused-ignore]
     """Pauses the job for each update, and converts the groups of each batch. Its generator has `groups` and `_output`."""
 
-    _figures: Sequence[str] = ()  # those of the groups in the present batch that have a reward
+    # The figures of the present batch's groups that have a reward, and of those that SkyRL has dropped beside it.
+    _figures: list[str]
+    _filtered: list[str]
     _has_trained = False
     _has_skipped = False
 
@@ -98,10 +100,11 @@ class FullyAsynchronous(FullyAsyncRayPPOTrainer):  # type: ignore[misc, unused-i
     ) -> TrainingInputBatch | None:
         """Returns None if no group has a reward. Groups that fail end first, so a sound job can have such a batch."""
         self._figures = [_played(one).figures for one in kept if is_scored(_played(one))]
-        if not self._figures:
-            return None
         # SkyRL logs the rewards of the dropped groups too.
         with_rewards = [one for one in dropped or () if is_scored(_played(one))]
+        self._filtered = [_played(one).figures for one in with_rewards]
+        if not self._figures:
+            return None
         groups = self._converted(kept + with_rewards)
         return super().convert_generation_group_mini_batch_to_training_input(groups[: len(kept)], groups[len(kept) :])
 
@@ -113,7 +116,8 @@ class FullyAsynchronous(FullyAsyncRayPPOTrainer):  # type: ignore[misc, unused-i
             status = await super()._run_training(training_input)
             self._has_trained = True
         stream: Stream = self.generator.groups.stream
-        self.all_metrics.update(await asyncio.to_thread(stream.step_metrics, self._figures, [], self.global_step - 1))
+        metrics = await asyncio.to_thread(stream.step_metrics, self._figures, [], self._filtered, self.global_step - 1)
+        self.all_metrics.update(metrics)
         return status
 
     def _converted(self, groups: Sequence[GeneratedOutputGroup]) -> list[GeneratedOutputGroup]:

@@ -232,6 +232,7 @@ def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
         | unscaled
         | arrays
         | _asynchronous_problems(cfg, file)
+        | file.without_critic("train with verl, slime or miles")
         | {
             "a vLLM that returns sampling masks needs top-k in every request: set generator.eval_sampling_params.top_k, or its temperature to 0": wants_masks(
                 cfg

@@ -72,13 +72,13 @@ class Asynchronous:
         assert self._stream
         trained: list[_Finished] = []
         stale: list[_Finished] = []
-        filtered = 0
+        filtered: list[_Finished] = []
         while len(trained) < self._trainer.args.rollout_batch_size:
             group = self._next(source, limits)
             if self._has_failed(group.played):
                 _retry(group, source, limits)
             elif not passes_filter(group.played, self._trainer.least_spread()):
-                filtered += 1
+                filtered.append(group)
             elif self._is_stale(group, limits):
                 stale.append(group)
                 _retry(group, source, limits)
@@ -86,8 +86,7 @@ class Asynchronous:
                 trained.append(group)
         trained.sort(key=lambda group: group.played.places[0].index)
         # The weights after `number` steps train this round.
-        metrics = self._stream.step_metrics([g.figures for g in trained], [g.figures for g in stale], number)
-        metrics["focus/dropped/zero_spread"] += filtered
+        metrics = self._stream.step_metrics(_figures(trained), _figures(stale), _figures(filtered), number)
         return [group.played for group in trained], metrics
 
     def _has_failed(self, group: Played) -> bool:
@@ -139,6 +138,10 @@ class Asynchronous:
         for group in finished:
             self._finished.put(group)
         self._unsent = sorted(self._prompts.keys() - {group.ticket for group in finished})
+
+
+def _figures(groups: list[_Finished]) -> list[str]:
+    return [group.figures for group in groups]
 
 
 def _retry(group: _Finished, source: DataSource, limits: Limits) -> None:

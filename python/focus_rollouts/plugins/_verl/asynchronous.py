@@ -34,9 +34,10 @@ class Asynchronous:
         self.saving = threading.Lock()
         self._is_colocated = trainer.trainer_mode == "colocate_async"
         self._servers = trainer.checkpoint_manager if self._is_colocated else trainer.standalone_checkpoint_manager
-        # The figures of the groups that this step has trained, and of those that it has dropped as stale.
+        # The figures of the groups that this step has trained, and of those that it has dropped as stale or by its filter.
         self._trained: list[str] = []
-        self._dropped: list[str] = []
+        self._stale: list[str] = []
+        self._filtered: list[str] = []
         self._set_hooks()
 
     def wait_for_weights(self) -> None:
@@ -53,8 +54,9 @@ class Asynchronous:
     def step_metrics(self) -> dict[str, float]:
         """Records the step that verl has just made, and returns its metrics."""
         trained, self._trained = self._trained, []
-        dropped, self._dropped = self._dropped, []
-        return self.stream.step_metrics(trained, dropped, self._trainer.global_steps - 1)
+        stale, self._stale = self._stale, []
+        filtered, self._filtered = self._filtered, []
+        return self.stream.step_metrics(trained, stale, filtered, self._trainer.global_steps - 1)
 
     def _set_hooks(self) -> None:
         trainer, stream = self._trainer, self.stream
@@ -78,8 +80,9 @@ class Asynchronous:
 
         def note_and_evict(step: int, partition: str, reasons: Sequence[set[str]]) -> object:
             stream.check()  # verl comes here in each poll of its queue
-            stale = _extra_fields([f"{uid}_0_0" for uid in sorted(reasons[0])])
-            self._dropped += [extra[FIGURES] for extra in stale if FIGURES in extra]
+            stale, filtered, *_ = reasons
+            self._stale += _figures_of(stale)
+            self._filtered += _figures_of(filtered - stale)
             return evict(step, partition, reasons)
 
         trainer.on_sample_end = on_sample_end
@@ -95,6 +98,11 @@ class Asynchronous:
 
         if self._trainer.config.actor_rollout_ref.rollout.name == "vllm":
             asyncio.run(abort())
+
+
+def _figures_of(uids: set[str]) -> list[str]:
+    first_sequences = _extra_fields([f"{uid}_0_0" for uid in sorted(uids)])
+    return [extra[FIGURES] for extra in first_sequences if FIGURES in extra]
 
 
 def _extra_fields(keys: Sequence[str]) -> list[Mapping[str, Any]]:
