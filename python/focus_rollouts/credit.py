@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 from collections.abc import Mapping
 
 from ._agents import refuse_agent_scores
@@ -32,10 +31,7 @@ def method(metadata: Mapping[bytes, bytes]) -> Method:
 
 def optimised_reward(row: Row) -> float:
     """Returns the number by which focus compares the rollout of `row` with others: the reward, less the penalties of context compaction."""
-    # A program may write its own `reward` into a rollout of one sequence. But even such a rollout can have a penalty,
-    # as for notes in place.
-    is_whole = row["row"] == 0 and row["is_last_row"]
-    reward = row["reward"] if is_whole and not _has_penalty(row) else row["return"]
+    reward = _less_penalties(row) if row["row"] == 0 and row["is_last_row"] else row["return"]
     if reward is None:
         raise ValueError(
             f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out sequences that are not trainable()"
@@ -43,9 +39,14 @@ def optimised_reward(row: Row) -> float:
     return reward
 
 
-def _has_penalty(row: Row) -> bool:
-    earned = (row["reward_outcome"] or 0.0) + (row["reward_step"] or 0.0)
-    return row["return"] is not None and not math.isclose(row["return"], earned)
+def _less_penalties(row: Row) -> float | None:
+    """Returns the `return` of a rollout with one sequence, and follows a `reward` that a program has written there."""
+    reward, stored = row["reward"], row.get("return")
+    parts = [part for part in (row.get("reward_outcome"), row.get("reward_step")) if part is not None]
+    earned = sum(parts)  # the reward as focus has stored it
+    if reward is None or stored is None or not parts or stored == earned:
+        return reward
+    return stored + (reward - earned)
 
 
 def checked_reward(row: Row) -> float:

@@ -8,6 +8,7 @@ import warnings
 import numpy as np
 import runs
 from focus_rollouts import Job, JobError, Run, filled, gae, info, pack, play, trainable, trainers, weighted, whitened
+from focus_rollouts.credit import optimised_reward
 from focus_rollouts.groups import rollouts
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._samples import scored
@@ -213,3 +214,6 @@ class PenaltyTest(unittest.TestCase):
     def test_a_program_may_still_write_its_own_reward(self):
         for row in Run(runs.play("train/job")).rows():
             self.assertEqual(trainers.verl(row | {"reward": 0.25})["reward_score"], 0.25)
+        (punished,), _ = rollouts(self.group(in_place=True))
+        self.assertAlmostEqual(optimised_reward(punished | {"reward": 5.0}), 4.8)
+        self.assertEqual(optimised_reward({"row": 0, "is_last_row": 1, "reward": 5.0}), 5)

@@ -191,7 +191,7 @@ class Stream:
             # Groups that fail end first, so those that were open at the first failure must have had their chance.
             oldest_open = next((other for other in self._threads if other != number), math.inf)
             if self._unscored >= MAX_UNSCORED and oldest_open > self._submitted_before_unscored:
-                raise JobError(f"{self._unscored} groups in a row have no reward: `focus inspect` on the run says why")
+                raise JobError(f"{self._unscored} groups in a row lack rewards: `focus inspect` on the run says why")
 
 
 def versions_of(rows: Iterable[Row]) -> tuple[int, int] | None:

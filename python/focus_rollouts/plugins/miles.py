@@ -7,7 +7,6 @@
 
 from __future__ import annotations
 
-from argparse import Namespace
 from typing import Any
 
 from . import _releases
@@ -19,11 +18,8 @@ with _releases.checked(_releases.MILES):
     from miles.utils.types import Sample as MilesSample
 
 from ._miles.trainer import Miles
-from ._slime.rounds import Rounds
+from ._slime.rounds import rounds_of
 from ._slime.trainer import Imported
-
-# The running jobs are kept in this global, because the hook is a plain function and miles pickles its arguments.
-_started: dict[int, Rounds] = {}
 
 
 def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: bool = False) -> Any:
@@ -34,7 +30,7 @@ def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: b
     data_source: miles' source of prompts.
     evaluation: Whether this is an evaluation.
     """
-    rounds = _rounds(args)
+    rounds = rounds_of(args, _InstalledMiles)
     return rounds.evaluate(rollout_id) if evaluation else rounds.train(rollout_id, data_source)
 
 
@@ -43,14 +39,8 @@ def generate_rollout_fully_async(args: Any, rollout_id: int, data_source: Any, e
 
     args, rollout_id, data_source, evaluation: As for `generate_rollout`.
     """
-    rounds = _rounds(args)
+    rounds = rounds_of(args, _InstalledMiles)
     return rounds.evaluate(rollout_id) if evaluation else rounds.train_fully_async(rollout_id, data_source)
-
-
-def _rounds(args: Namespace) -> Rounds:
-    if id(args) not in _started:
-        _started[id(args)] = Rounds(_InstalledMiles(args))
-    return _started[id(args)]
 
 
 class _InstalledMiles(Miles):

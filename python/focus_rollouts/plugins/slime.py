@@ -7,7 +7,6 @@
 
 from __future__ import annotations
 
-from argparse import Namespace
 from typing import Any
 
 from . import _releases
@@ -19,12 +18,9 @@ with _releases.checked(_releases.SLIME):
     from slime.utils.types import Sample as SlimeSample
 
 from ._jobfile import JobFile
-from ._slime.rounds import Rounds
-from ._slime.settings import flags_of, follow
+from ._slime.rounds import rounds_of
+from ._slime.settings import TABLE, follow
 from ._slime.trainer import Imported, Limits, Trainer
-
-# The running jobs are kept in this global, because slime's hook is a plain function and slime pickles its arguments.
-_started: dict[int, Rounds] = {}
 
 
 def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: bool = False) -> Any:
@@ -35,7 +31,7 @@ def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: b
     data_source: slime's source of prompts.
     evaluation: Whether this is an evaluation.
     """
-    rounds = _rounds(args)
+    rounds = rounds_of(args, _Slime)
     return rounds.evaluate(rollout_id) if evaluation else rounds.train(rollout_id, data_source)
 
 
@@ -44,14 +40,8 @@ def generate_rollout_fully_async(args: Any, rollout_id: int, data_source: Any, e
 
     args, rollout_id, data_source, evaluation: As for `generate_rollout`.
     """
-    rounds = _rounds(args)
+    rounds = rounds_of(args, _Slime)
     return rounds.evaluate(rollout_id) if evaluation else rounds.train_fully_async(rollout_id, data_source)
-
-
-def _rounds(args: Namespace) -> Rounds:
-    if id(args) not in _started:
-        _started[id(args)] = Rounds(_Slime(args))
-    return _started[id(args)]
 
 
 class _Slime(Trainer):
@@ -62,7 +52,7 @@ class _Slime(Trainer):
     )
 
     def follow(self, file: JobFile) -> dict[str, object]:
-        return follow(self.args, file, flags_of(self.args))
+        return follow(self.args, file, TABLE.flags_of(self.args))
 
     def limits(self, engine_count: int) -> Limits:
         # slime lets this many rollouts play at the same time. It trains each group, however stale it is.

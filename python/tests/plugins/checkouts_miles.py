@@ -17,6 +17,7 @@ from contract import ENTROPY, JOBS, KL, SIZE, Bigrams, Contract, every
 from focus_rollouts import trainers
 from focus_rollouts.plugins import miles as plugin
 from focus_rollouts.plugins._miles import settings
+from focus_rollouts.plugins._slime.rounds import started
 from focus_rollouts.plugins._slime.rules import HOOK
 from miles.backends.training_utils.loss_hub.opd import apply_opd_kl_to_advantages
 from miles.ray.rollout.rollout_data_conversion import postprocess_rollout_data
@@ -62,8 +63,8 @@ class MilesTest(PluginTest):
         try:
             miles_on_cpu.train(script, args, workers, router.server_port, logs)
         finally:
-            while plugin._started:
-                plugin._started.popitem()[1].player.close()
+            while started:
+                started.popitem()[1].player.close()
         return logs
 
     def train_synchronously(self, args, model=None, ranks=RANKS):
@@ -79,7 +80,7 @@ class MilesTest(PluginTest):
         args.sglang_router_ip = "127.0.0.1"
         args.sglang_router_port = self.enterContext(Router([engine.url])).server_port
         groups = plugin.generate_rollout(args, 0, RolloutDataSource(args)).samples
-        plugin._started.pop(id(args)).player.close()
+        started.pop(id(args)).player.close()
         samples, metadata = postprocess_rollout_data(args, groups, None)
         for sample in samples:
             sample.validate()
@@ -171,7 +172,7 @@ class MilesPluginTest(MilesTest):
         with mock.patch("sys.argv", ["train.py", "--rollout-batch-size=1"]):
             parser = miles_on_cpu.arguments.get_miles_extra_args_provider()(argparse.ArgumentParser())
             args = parser.parse_args(namespace=argparse.Namespace(hidden_dropout=0.0))
-        flags = settings.flags_of(args)
+        flags = settings.TABLE.flags_of(args)
         others = ("hidden_dropout", "sglang_", "dashboard_", "use_miles_dashboard", "trainer_heartbeat_checker_")
         self.assertEqual([name for name in vars(args).keys() - flags if not name.startswith(others)], [])
         self.assertEqual(settings.KNOWN.unknown(list(flags)), [])
@@ -179,11 +180,11 @@ class MilesPluginTest(MilesTest):
 
     def test_a_new_flag_passes_only_with_the_default_of_miles(self):
         older = dataclasses.replace(settings.KNOWN, harmless=settings.KNOWN.harmless.replace(" rollout_seed ", " "))
-        self.enterContext(mock.patch.object(settings, "KNOWN", older))
-        self.enterContext(mock.patch.dict(plugin._started))
+        self.enterContext(mock.patch.object(settings, "TABLE", dataclasses.replace(settings.TABLE, known=older)))
+        self.enterContext(mock.patch.dict(started))
 
         def start(line):
-            plugin._rounds(self.arguments([], *line))
+            plugin.rounds_of(self.arguments([], *line), plugin._InstalledMiles)
 
         self.assert_only_its_default_passes(start, [], [["--rollout-seed=1"]], "miles.*", "--rollout-seed")
 

@@ -40,7 +40,7 @@ class WithParser(Verdicts):
         args, unknown = self.parse(with_plug_in(recipe, settings))
         args.eval_datasets = []  # The trainer adds this field after parsing.
         of_a_fork = {field(flag): settings[flag] for flag in unknown}
-        return self.rules.follow(args, recipe.job_file(), self.rules.flags_of(args) | of_a_fork)
+        return self.rules.follow(args, recipe.job_file(), self.rules.TABLE.flags_of(args) | of_a_fork)
 
     def test_the_parser_knows_each_flag_after_the_change(self):
         for recipe in self.recipes():

@@ -15,6 +15,7 @@ from async_contract import LOGPROB_GAP, AsyncContract, Scene
 from checkouts_slime_plugin import EvalDatasetConfig, Flags, check_reward_nonzero_std, parsed, plugin
 from contract import SIZE
 from focus_rollouts import CreditWarning, trainers
+from focus_rollouts.plugins._slime.rounds import started
 from plugged import MODEL, PluginTest, without
 from slime_training import Actor, FullyAsync, OneStepOff, SlimeTraining, get
 from theirs import load
@@ -159,7 +160,7 @@ class Slime(SlimeTraining, PluginTest):
 
     def end_process(self, manager):
         manager.thread.shutdown()
-        if rounds := plugin._started.pop(id(manager.target.args), None):
+        if rounds := started.pop(id(manager.target.args), None):
             rounds.player.close()
 
     def log(self, args, metrics, step_key):

@@ -11,6 +11,7 @@ import numpy
 import routed
 import torch
 from focus_rollouts import info, trainers
+from focus_rollouts.plugins._slime.rounds import started
 from plugged import (
     BROKEN,
     FOLDS,
@@ -34,7 +35,7 @@ with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
     from focus_rollouts.plugins._slime.settings import (
         KNOWN,
         KNOWN_OF_EVALUATION,
-        flags_of,
+        TABLE,
     )
     from slime.observability.rollout_data_utils import (
         save_debug_rollout_data,
@@ -114,14 +115,14 @@ class SlimeRoundTest(PluginTest):
 
     def train(self, args):
         trained = call_rollout_fn(plugin.generate_rollout, args, 0, RolloutDataSource(args), evaluation=False)
-        plugin._started.pop(id(args)).player.close()
+        started.pop(id(args)).player.close()
         return trained.samples
 
     def train_and_evaluate(self, args, number):
         trained = call_rollout_fn(plugin.generate_rollout, args, number, RolloutDataSource(args), evaluation=False)
         self.engine.label(2)
         held_out = call_rollout_fn(plugin.generate_rollout, args, number, None, evaluation=True)
-        plugin._started.pop(id(args)).player.close()
+        started.pop(id(args)).player.close()
         return trained, held_out
 
 
@@ -138,7 +139,7 @@ class SlimePluginTest(SlimeRoundTest):
         batches = self.watch()
         args = self.flags(line=[f"--dynamic-sampling-filter-path={path}", "--over-sampling-batch-size=1"])
         trained = call_rollout_fn(plugin.generate_rollout, args, 0, RolloutDataSource(args), evaluation=False)
-        plugin._started.pop(id(args)).player.close()
+        started.pop(id(args)).player.close()
         self.assertEqual(len(batches), 3)
         self.assertEqual(trained.metrics["focus/seconds/planted"], batches[1]["seconds/planted"])
 
@@ -324,7 +325,9 @@ class SlimePluginTest(SlimeRoundTest):
 
     def test_a_new_flag_passes_only_with_the_default_of_slime(self):
         older = dataclasses.replace(KNOWN, harmless=KNOWN.harmless.replace(" rollout_seed ", " "))
-        self.enterContext(mock.patch("focus_rollouts.plugins._slime.settings.KNOWN", older))
+        self.enterContext(
+            mock.patch("focus_rollouts.plugins._slime.settings.TABLE", dataclasses.replace(TABLE, known=older))
+        )
 
         def start(line):
             Rounds(plugin._Slime(self.flags(line=line, server="unused")))
@@ -348,7 +351,7 @@ class SlimePluginTest(SlimeRoundTest):
         self.assert_only_its_default_passes(start, 3, [4], "slime.*", "novelty of an evaluation")
 
     def test_every_flag_of_slime_is_in_a_list(self):
-        self.assertEqual(flags_of(Flags(**parsed(), hidden_size=8)), parsed())
+        self.assertEqual(TABLE.flags_of(Flags(**parsed(), hidden_size=8)), parsed())
         self.assertEqual(KNOWN.unknown(list(parsed())), [])
         self.assertEqual(KNOWN_OF_EVALUATION.unknown(list(vars(EvalDatasetConfig("a", "b")))), [])
 

@@ -26,6 +26,7 @@ class World:
         self.open = {}  # for each prompt, its first version and the function that delivers its group
         self.ended = []  # the prompt, the outcome and the first version of each group
         self.dropped = []
+        self.broken = set()  # the prompts that always fail
         self.version = None  # None during a pause
         self.streams = self.most_open = 0
         self.error = None
@@ -65,7 +66,7 @@ class World:
     def end_some(self, at_least=0):
         for prompt in self.random.sample(sorted(self.open), min(len(self.open), self.random.randint(at_least, 3))):
             version, deliver = self.open.pop(prompt)
-            outcome = self.random.choice(["spread", "spread", "equal", "failed"])
+            outcome = "failed" if prompt in self.broken else self.random.choice(["spread", "spread", "equal", "failed"])
             self.ended.append((prompt, outcome, version))
             rollouts = [[blank(reward)] for reward in REWARDS[outcome]]
             assert deliver(Group(rollouts, (version, ROUNDS), f"{prompt}")) == bool(rollouts)
@@ -114,7 +115,7 @@ class GroupsTest(unittest.TestCase):
                 self.assert_training(limits, least_spread, replaced_at=choose([None, 1, 5]))
 
     def assert_training(self, limits, least_spread, replaced_at):
-        world, seen = self.world, 0
+        world, seen, failures = self.world, 0, collections.Counter()
         stale, retried, left = [], [], collections.Counter()
         for number in range(ROUNDS):
             engine = "second" if replaced_at is not None and number >= replaced_at else "first"
@@ -125,7 +126,8 @@ class GroupsTest(unittest.TestCase):
                 seen += 1
                 left[prompt] += 1
                 if outcome == "failed":
-                    retried.append(prompt)
+                    failures[prompt] += 1
+                    retried += [prompt] * (failures[prompt] <= 3)
                 elif outcome == "equal" and least_spread:
                     filtered += 1
                 elif limits.staleness is not None and max(0, number - 1) - version > limits.staleness:
@@ -143,6 +145,13 @@ class GroupsTest(unittest.TestCase):
         waiting = [prompt for prompt, _, _ in world.ended[seen:]]
         found = left + collections.Counter([*waiting, *world.open, *(places[0].index for places in world.buffer)])
         self.assertEqual(found, collections.Counter([*range(1, world.taken + 1), *world.returned]))
+
+    def test_a_broken_task_does_not_keep_its_place(self):
+        self.start(0)
+        self.world.broken = {1}
+        for number in range(ROUNDS):
+            self.round(number, Limits(OPEN, retries=True))
+        self.assertEqual([prompt for prompt, _, _ in self.world.ended].count(1), 4)
 
     def test_an_error_reaches_the_trainer_and_leaves_the_job_paused(self):
         for engine in ("first", "second"):

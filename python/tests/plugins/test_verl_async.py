@@ -54,7 +54,7 @@ class StreamTest(VerlTrainerTest):
         with mock.patch.object(_stream, "MAX_UNSCORED", 2):
             for task, is_scored in (BROKEN, False), (TASKS[0], True), (BROKEN, False):
                 play(task, is_scored)
-            with self.assertRaisesRegex(JobError, "2 groups in a row have no reward"):
+            with self.assertRaisesRegex(JobError, "2 groups in a row lack rewards"):
                 play(BROKEN, is_scored=False)
         self.assertEqual({group.versions for group in groups}, {(5, 5)})
         metrics = stream.step_metrics([groups[1].figures], [], [], 5)

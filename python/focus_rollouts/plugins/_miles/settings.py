@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import importlib.util
-import pathlib
-import re
-from argparse import ArgumentParser, Namespace
-from collections.abc import Mapping, Sequence
-from typing import Any, NoReturn
+from argparse import Namespace
+from collections.abc import Mapping
 
 from .._jobfile import JobFile
-from .._settings import PART_OF_A_ROLLOUT, Known, Only, defaults_of_fields
-from .._slime.rules import LIMITS, NOT_SAMPLED, TO_REWARD, sampling, shared_problems, spelled
+from .._settings import PART_OF_A_ROLLOUT, Known, Only
+from .._slime.flags import Table
+from .._slime.rules import LIMITS, NOT_SAMPLED, TO_REWARD, sampling
 from .updates import split_problems
 
 _FILTERS = "miles.rollout.filter_hub.dynamic_sampling_filters"
@@ -125,56 +122,15 @@ KNOWN_OF_EVALUATION = Known(
     ],
 )
 
-
-def flags_of(args: Namespace) -> dict[str, Any]:
-    """Returns the values of miles' own flags, without those of Megatron, FSDP and SGLang.
-
-    It finds their names in miles' source, because miles' parser adds the flags of those libraries too.
-    """
-    spec = importlib.util.find_spec("miles.utils.arguments")
-    assert spec and spec.origin
-    source = pathlib.Path(spec.origin).read_text(encoding="utf-8")
-    # Messages in that file name Megatron's flags too, so only the calls that add a flag count.
-    found = re.findall(r'(?:add_argument\(\s*"--|reset_arg\(\s*parser,\s*"--|dest=")([\w-]+)"', source)
-    names = {name.replace("-", "_") for name in found}
-    return {name: value for name, value in vars(args).items() if name in names}
-
-
-class _QuietParser(ArgumentParser):
-    """miles tries its parser on the command line of this process, which is Ray's, and goes on if that fails."""
-
-    def error(self, message: str) -> NoReturn:
-        raise SystemExit(message)
-
-
-def _defaults_of_flags(names: Sequence[str]) -> dict[str, object]:
-    """Returns the defaults of miles' parser, or none if this process lacks a library that the parser imports."""
-    try:
-        from miles.utils.arguments import get_miles_extra_args_provider
-    except ImportError:
-        return {}
-    parser = get_miles_extra_args_provider()(_QuietParser())
-    # `get_default` also returns None for a flag of another parser.
-    return {action.dest: parser.get_default(action.dest) for action in parser._actions if action.dest in names}
-
-
-def _defaults_of_evaluation(_: Sequence[str]) -> dict[str, object]:
-    from miles.utils.eval_config import EvalDatasetConfig
-
-    return defaults_of_fields(EvalDatasetConfig)
+TABLE = Table("miles", KNOWN, KNOWN_OF_EVALUATION)
 
 
 def follow(args: Namespace, file: JobFile, flags: Mapping[str, object]) -> dict[str, object]:
     """Gives the job miles' settings for advantages. Returns the problems, for `refuse`. It works without miles.
 
-    flags: the values of miles' own flags, as `flags_of` returns them.
+    flags: the values of miles' own flags, as `TABLE.flags_of` returns them.
     """
-    found = KNOWN.problems(flags, file, _defaults_of_flags, spelled)
-    for dataset in args.eval_datasets or ():
-        found |= KNOWN_OF_EVALUATION.problems(
-            vars(dataset), file, _defaults_of_evaluation, "{} of an evaluation".format
-        )
-    found |= shared_problems("miles", args, file)
+    found = TABLE.follow(args, file, flags)
     found |= split_problems(args, has_parts=file.split, has_pictures=False)
     # miles' loss takes the logprobs over the whole vocabulary, also with top-p.
     return found | file.follow_arrays(sampling(args), False, args.use_rollout_routing_replay, "remove it from `arrays`")

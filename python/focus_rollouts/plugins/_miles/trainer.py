@@ -16,7 +16,7 @@ from .._jobfile import JobFile, refuse
 from .._samples import Sample
 from .._slime import engines
 from .._slime.trainer import Limits, TheirSample, Trainer
-from .settings import FAILURE_FILTER, SPREAD_FILTER, flags_of, follow
+from .settings import FAILURE_FILTER, SPREAD_FILTER, TABLE, follow
 from .updates import split_problems
 
 # miles itself asks so often, with a second in between. SGLang refuses until the aborted requests have ended.
@@ -32,7 +32,7 @@ class Miles(Trainer):
         self._flushed_label: str | None = None
 
     def follow(self, file: JobFile) -> dict[str, object]:
-        return follow(self.args, file, flags_of(self.args))
+        return follow(self.args, file, TABLE.flags_of(self.args))
 
     def limits(self, engine_count: int) -> Limits:
         args = self.args

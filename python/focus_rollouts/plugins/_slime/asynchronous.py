@@ -9,6 +9,7 @@ failed, or it is too stale, or DAPO's filter drops it.
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import functools
 import itertools
@@ -28,6 +29,9 @@ from .versions import Versions
 
 # The call looks for an error of the stream this often while it waits for groups.
 CHECK_SECONDS = 0.1
+# A failed prompt goes back to the data source at most this often. A broken task would otherwise hold a place for ever,
+# and in the end such tasks would hold all places.
+MAX_RETRIES = 3
 
 
 class _Finished(NamedTuple):
@@ -51,6 +55,7 @@ class Asynchronous:
         # The prompts that have not left yet, by their tickets. The groups of some already wait in `_finished`.
         self._prompts: dict[int, list[TheirSample]] = {}
         self._unsent: list[int] = []  # the tickets that the present stream has not got yet
+        self._failures: collections.Counter[int] = collections.Counter()  # by the index of a prompt's first place
         self._finished: queue.SimpleQueue[_Finished] = queue.SimpleQueue()
 
     @contextlib.contextmanager
@@ -76,7 +81,7 @@ class Asynchronous:
         while len(trained) < self._trainer.args.rollout_batch_size:
             group = self._next(source, limits)
             if self._has_failed(group.played):
-                _retry(group, source, limits)
+                self._retry_failed(group, source, limits)
             elif not passes_filter(group.played, self._trainer.least_spread()):
                 filtered.append(group)
             elif self._is_stale(group, limits):
@@ -88,6 +93,12 @@ class Asynchronous:
         # The weights after `number` steps train this round.
         metrics = self._stream.step_metrics(_figures(trained), _figures(stale), _figures(filtered), number)
         return [group.played for group in trained], metrics
+
+    def _retry_failed(self, group: _Finished, source: DataSource, limits: Limits) -> None:
+        prompt = group.played.places[0].index
+        self._failures[prompt] += 1
+        if self._failures[prompt] <= MAX_RETRIES:
+            _retry(group, source, limits)
 
     def _has_failed(self, group: Played) -> bool:
         return len(group.rollouts) < max(1, self._trainer.least_rollouts())

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import threading
 import urllib.parse
+from argparse import Namespace
 from collections.abc import Mapping
 from typing import Any
 
@@ -22,6 +23,15 @@ from .rules import SPELLING, for_rewards, sampling, staleness_warnings
 from .samples import Converter, Played, passes_filter
 from .trainer import DataSource, Trainer
 from .versions import Versions
+
+# The running jobs are kept in this global, because the hook is a plain function and the trainer pickles its arguments.
+started: dict[int, Rounds] = {}
+
+
+def rounds_of(args: Namespace, kind: type[Trainer]) -> Rounds:
+    if id(args) not in started:
+        started[id(args)] = Rounds(kind(args))
+    return started[id(args)]
 
 
 class Rounds:

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import importlib.util
-import pathlib
-import re
-from argparse import ArgumentParser, Namespace
-from collections.abc import Mapping, Sequence
-from typing import Any
+from argparse import Namespace
+from collections.abc import Mapping
 
 from .._jobfile import JobFile
-from .._settings import PART_OF_A_ROLLOUT, Known, Only, defaults_of_fields
+from .._settings import PART_OF_A_ROLLOUT, Known, Only
 from .critic import hook_problems
+from .flags import Table
 from .masks import mask_problems
-from .rules import LIMITS, NOT_SAMPLED, TO_REWARD, sampling, shared_problems, spelled
+from .rules import LIMITS, NOT_SAMPLED, TO_REWARD, sampling
 
 _FILTER = "slime.rollout.filter_hub.dynamic_sampling_filters.check_reward_nonzero_std"
 
@@ -75,57 +72,20 @@ KNOWN_OF_EVALUATION = Known(
     ],
 )
 
-
-def flags_of(args: Namespace) -> dict[str, Any]:
-    """Returns the values of slime's own flags, without Megatron's and SGLang's flags.
-
-    It finds their names in slime's source, because slime's parser imports both libraries.
-    """
-    spec = importlib.util.find_spec("slime.utils.arguments")
-    assert spec and spec.origin
-    names = {
-        name.replace("-", "_")
-        for name in re.findall(r'(?:"--|dest=")([\w-]+)"', pathlib.Path(spec.origin).read_text(encoding="utf-8"))
-    }
-    return {name: value for name, value in vars(args).items() if name in names}
-
-
-def _defaults_of_flags(names: Sequence[str]) -> dict[str, object]:
-    """Returns the defaults of slime's parser, or none if this process lacks a library that the parser imports."""
-    try:
-        from slime.utils.arguments import get_slime_extra_args_provider
-    except ImportError:
-        return {}
-    parser = get_slime_extra_args_provider()(ArgumentParser())
-    # `get_default` also returns None for a flag of another parser.
-    return {action.dest: parser.get_default(action.dest) for action in parser._actions if action.dest in names}
-
-
-def _defaults_of_evaluation(_: Sequence[str]) -> dict[str, object]:
-    try:
-        from slime.utils.eval_config import EvalDatasetConfig
-    except ImportError:
-        return {}
-    return defaults_of_fields(EvalDatasetConfig)
+TABLE = Table("slime", KNOWN, KNOWN_OF_EVALUATION)
 
 
 def follow(args: Namespace, file: JobFile, flags: Mapping[str, object]) -> dict[str, object]:
     """Gives the job slime's settings for advantages. Returns the problems, for `refuse`. It works without slime.
 
-    flags: the values of slime's own flags, as `flags_of` returns them.
+    flags: the values of slime's own flags, as `TABLE.flags_of` returns them.
     """
-    found = KNOWN.problems(flags, file, _defaults_of_flags, spelled)
-    for dataset in args.eval_datasets or ():
-        found |= KNOWN_OF_EVALUATION.problems(
-            vars(dataset), file, _defaults_of_evaluation, "{} of an evaluation".format
-        )
     how = sampling(args)
     has_top_p = how.top_p < 1
     advice = "set --rollout-top-p below 1, or remove it from `arrays`"
     lacks_top_k = has_top_p and (how.top_k or 0) < 1
     return (
-        found
-        | shared_problems("slime", args, file)
+        TABLE.follow(args, file, flags)
         | hook_problems(args)
         | mask_problems(args)
         | file.follow_arrays(how, has_top_p, args.use_rollout_routing_replay, advice)
