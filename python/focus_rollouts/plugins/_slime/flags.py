@@ -51,12 +51,13 @@ class Table:
         return found | shared_problems(self.trainer, args, file)
 
     def _defaults_of_flags(self, names: Sequence[str]) -> dict[str, object]:
-        """Returns the defaults of the trainer's parser, or none if this process lacks a library that it imports."""
+        """Returns the defaults of the trainer's parser, or none if this process cannot import that parser."""
         try:
             arguments = importlib.import_module(f"{self.trainer}.utils.arguments")
-        except ImportError:
+            provider = getattr(arguments, f"get_{self.trainer}_extra_args_provider")
+        except (ImportError, AttributeError):
             return {}
-        parser = getattr(arguments, f"get_{self.trainer}_extra_args_provider")()(_QuietParser())
+        parser = provider()(_QuietParser())
         # `get_default` also returns None for a flag of another parser.
         return {action.dest: parser.get_default(action.dest) for action in parser._actions if action.dest in names}
 
