@@ -170,6 +170,12 @@ func TestEveryEstimatorRuns(t *testing.T) {
 			if kind == "distill" {
 				args = append(args, "--set", "teacher={hint: truth}")
 			}
+			if kind == "critic" { // TestGroupsOfOneNeedMoreEvidenceOfAConstantReward runs it on groups
+				code, _, stderr := focus(t, append([]string{"run"}, args...)...)
+				require.Equal(t, 2, code)
+				require.Contains(t, stderr, "cannot train on trees")
+				return
+			}
 			sum := ran(t, args...)
 			require.Zero(t, sum.Failed)
 			run, err := dataset.Read(dir)
