@@ -44,7 +44,10 @@ def _less_penalties(row: Row) -> float | None:
     reward, stored = row["reward"], row.get("return")
     parts = [part for part in (row.get("reward_outcome"), row.get("reward_step")) if part is not None]
     earned = sum(parts)  # the reward as focus has stored it
-    if reward is None or stored is None or not parts or stored == earned:
+    if reward is None or stored is None or not parts:
+        return reward
+    # In the first case there is no penalty. In the second, both columns were written, as for a filler.
+    if stored in (earned, reward):
         return reward
     return stored + (reward - earned)
 

@@ -208,7 +208,7 @@ class PenaltyTest(unittest.TestCase):
                 self.assertEqual((len(rows), rows[-1]["reward"], rows[-1]["return"]), (sequences, 2, 1.8))
                 self.assertEqual({trainers.slime(row)["reward"] for row in rows}, {1.8})
                 self.assertEqual({one["reward_score"] for one in trainers.verl_session(group, 0, 0)}, {1.8})
-                self.assertEqual(filled(group, 3)[-1]["reward"], 1.8)
+                self.assertEqual(trainers.slime(filled(group, 3)[-1])["reward"], 1.8)
                 self.assertEqual({(one.reward, one.target) for one in scored(group)[0]}, {(2, 1.8)})
 
     def test_a_program_may_still_write_its_own_reward(self):

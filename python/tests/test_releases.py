@@ -98,5 +98,5 @@ class ReleasesTest(unittest.TestCase):
         standard = sys.stdlib_module_names | {"annotationlib"}  # since Python 3.14
         declared -= {"cachetools", "fastapi", "uvicorn"}  # verl imports these, but does not require them
         declared -= {"aiohttp", "jaxtyping", "loguru", "orjson", "pybase64", "skyrl-gym", "torchdata"}  # so does SkyRL
-        # slime and miles are not on PyPI.
-        self.assertEqual(imported - standard - {"focus_rollouts"}, declared | {"slime", "miles"})
+        # slime and miles are not on PyPI, and slime brings PyYAML.
+        self.assertEqual(imported - standard - {"focus_rollouts"}, declared | {"slime", "miles", "yaml"})
