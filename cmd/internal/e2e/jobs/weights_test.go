@@ -22,9 +22,10 @@ func playUntil(t *testing.T, file, dir string, during func()) {
 	plan, err := job.Load(cmd.Builtin(), file, nil)
 	require.NoError(t, err)
 	stop, turns := make(chan struct{}), make(chan int)
+	var sum job.Summary
 	go func() {
 		defer close(turns)
-		_, err = plan.Run(t.Context(), job.Options{Out: dir, Resume: true, Stop: stop, Report: func(p rundir.Progress) {
+		sum, err = plan.Run(t.Context(), job.Options{Out: dir, Resume: true, Stop: stop, Report: func(p rundir.Progress) {
 			select {
 			case turns <- int(p.Turns):
 			default:
@@ -43,6 +44,7 @@ func playUntil(t *testing.T, file, dir string, during func()) {
 	for range turns {
 	}
 	require.NoError(t, err)
+	require.Less(t, int(sum.Groups), sum.Tasks, "the job must not end by itself")
 }
 
 func TestWeightsChangeUnderARunningJobThatThenResumes(t *testing.T) {
@@ -56,7 +58,8 @@ func TestWeightsChangeUnderARunningJobThatThenResumes(t *testing.T) {
 		{"focus serve", "{kind: server, url: '" + served(t) + "', tokenizer: " + next + "}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			file, dir := jobFile(t, "{tasks: {count: 5000}, env: countdown, search: {kind: group, size: 2}, run: {concurrency: 2}, policy: "+c.policy+"}"), newDir(t)
+			// The test stops the job. No machine may come to its last task first.
+			file, dir := jobFile(t, "{tasks: {count: 5000, epochs: 20}, env: countdown, search: {kind: group, size: 2}, run: {concurrency: 2}, policy: "+c.policy+"}"), newDir(t)
 			playUntil(t, file, dir, func() {
 				code, _, errs := focus(t, "weights", file, filepath.Join(next, "typo"), "--version", "v2", "--out", dir)
 				assert.Equal(t, cmd.ExitRefused, code)
