@@ -9,6 +9,7 @@ import (
 
 	"focus/env"
 	"focus/internal/account"
+	"focus/internal/blame"
 	"focus/internal/branchdata"
 	"focus/internal/content"
 	"focus/internal/replay"
@@ -36,7 +37,7 @@ func (e *ReplayError) Error() string {
 }
 
 // Cause implements the cause of a [rollout.Failure].
-func (e *ReplayError) Cause() string { return "replay_differs" }
+func (e *ReplayError) Cause() string { return blame.CauseReplayDiffers }
 
 // Temporary returns false, because the same actions would differ again.
 func (e *ReplayError) Temporary() bool { return false }
@@ -103,7 +104,7 @@ func (changedSessionError) Error() string {
 	return "the context manager has changed the environment's state or workspace, and a replay cannot repeat that. Keep its data with State.WithContextData, or use search: {kind: group} without tasks.start"
 }
 
-func (changedSessionError) Cause() string { return "replay_differs" }
+func (changedSessionError) Cause() string { return blame.CauseReplayDiffers }
 
 func (changedSessionError) Temporary() bool { return false }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"focus/internal/account"
+	"focus/internal/blame"
 	"focus/internal/content"
 	"focus/internal/replay"
 	"focus/rollout"
@@ -155,7 +156,7 @@ func (e *replayError) Error() string {
 }
 
 // Cause implements the cause of a [rollout.Failure].
-func (*replayError) Cause() string { return "replay_differs" }
+func (*replayError) Cause() string { return blame.CauseReplayDiffers }
 
 // Temporary returns false, because the same actions would differ again.
 func (*replayError) Temporary() bool { return false }

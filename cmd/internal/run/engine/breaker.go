@@ -94,6 +94,8 @@ type Streak struct {
 	last  *rollout.Failure
 	// groups has the keys of the first few tasks that the failures in a row come from.
 	groups []rollout.TaskID
+	// differingReplays counts those of the failures in a row whose replay gave another result.
+	differingReplays int
 }
 
 // succeed counts good results, and resets the count of failures in a row.
@@ -101,6 +103,7 @@ func (s *Streak) succeed(count int) {
 	s.Good += count
 	s.Failed = 0
 	s.groups = nil
+	s.differingReplays = 0
 	s.Mixed = false
 }
 
@@ -111,6 +114,9 @@ func (s *Streak) fail(task rollout.TaskID, count int, f *rollout.Failure) {
 	}
 	s.Failed += count
 	s.last = f
+	if f.Cause == blame.CauseReplayDiffers {
+		s.differingReplays += count
+	}
 	if len(s.groups) < minBrokenGroups && !slices.Contains(s.groups, task) {
 		s.groups = append(s.groups, task)
 	}
@@ -288,7 +294,9 @@ func (b *Breaker[G]) AtEnd(rolloutsOfATask int) error {
 	// Failures of a single task do not count if the size of a group is unknown, as under a user's search. One bad last
 	// task must not keep the job from ever ending.
 	oneBadTask := rolloutsOfATask == 0 && len(s.groups) == 1 && !isOfServer(s.last)
-	if b.limit > 0 && s.Failed > max(1, rolloutsOfATask) && !oneBadTask {
+	// A replay that differs says nothing about a server. Branches play last, so such failures can gather at the end.
+	unexplained := s.Failed - s.differingReplays
+	if b.limit > 0 && unexplained > max(1, rolloutsOfATask) && !oneBadTask {
 		return s.gaveUp()
 	}
 	return cmp.Or(b.nothingWorks(), b.brokenSetup(1))

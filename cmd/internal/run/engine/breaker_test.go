@@ -177,3 +177,30 @@ func TestOneBadLastTaskOfAnUnknownSizeIsWritten(t *testing.T) {
 	b.Add("another", Results{Plays: Streak{Failed: 4}}, &rollout.Failure{})
 	require.Error(t, b.AtEnd(0))
 }
+
+// Branches play last in a tree, so a job whose replays differ can end in a row of such failures.
+func TestReplaysThatDifferAtTheEndAreNoSignOfALostServer(t *testing.T) {
+	differs, other := &rollout.Failure{Cause: "replay_differs"}, &rollout.Failure{}
+	for name, c := range map[string]struct {
+		results []*rollout.Failure
+		givesUp bool
+	}{
+		"only branches fail":      {[]*rollout.Failure{nil, differs, differs, differs}, false},
+		"one bad task among them": {[]*rollout.Failure{nil, differs, other, other}, false},
+		"a lost server too":       {[]*rollout.Failure{nil, other, other, other, differs}, true},
+		"a lost server later":     {[]*rollout.Failure{differs, nil, other, other, other}, true},
+		"nothing works":           {[]*rollout.Failure{differs, differs, differs}, true},
+	} {
+		b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{})
+		for _, f := range c.results {
+			b.Plays.add("t", f)
+		}
+		require.Equal(t, c.givesUp, b.AtEnd(2) != nil, name)
+	}
+}
+
+func TestACoordinatorCountsTheReplaysThatDifferInAGroup(t *testing.T) {
+	b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{})
+	b.Add("t", Results{Plays: Streak{Good: 2, Failed: 4}}, &rollout.Failure{Cause: "replay_differs"})
+	require.NoError(t, b.AtEnd(2))
+}
