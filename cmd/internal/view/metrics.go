@@ -4,6 +4,8 @@ import (
 	"net/http"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/rollout"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -23,24 +25,46 @@ type collector struct{ *Server }
 func (c collector) Describe(chan<- *prometheus.Desc) {}
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	for i, r := range c.names() {
-		now := c.runs[i].look()
+	var files []rundir.File
+	var ids []rollout.RunID
+	for _, r := range c.runs {
+		f := r.about()
+		files = append(files, f)
+		ids = append(ids, f.RunID)
+	}
+	for i, r := range namesOf(ids) {
+		ofRun := prometheus.Labels{"run": r, "name": files[i].Name}
 		send := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
 			var keys, values []string
 			for i := 0; i+1 < len(labels); i += 2 {
 				keys, values = append(keys, labels[i]), append(values, labels[i+1])
 			}
-			desc := prometheus.NewDesc("focus_"+name, help, append([]string{"run", "name"}, keys...), nil)
-			out <- prometheus.MustNewConstMetric(desc, kind, value, append([]string{r, now.Name}, values...)...)
+			out <- prometheus.MustNewConstMetric(prometheus.NewDesc("focus_"+name, help, keys, ofRun), kind, value, values...)
 		}
 		running := 0.0
-		if now.Running {
+		if rundir.Running(c.runs[i].dir) {
 			running = 1
 		}
 		send(prometheus.GaugeValue, "running", "1 while a process writes the run.", running)
-		progress(now.Last, send)
-		servers(now.Last, send)
+		last, _, _ := rundir.LastProgress(c.runs[i].dir) // the page of the run shows the error
+		progress(last, send)
+		servers(last, send)
+		// Queries use the series focus_reward_sum, and Prometheus wants such a name only in a summary or a histogram.
+		rewards := prometheus.NewDesc("focus_reward", "Rewards of rollouts; divide the sum by the count for their mean.", nil, ofRun)
+		out <- prometheus.MustNewConstSummary(rewards, uint64(last.Scored), last.Reward, nil)
 	}
+}
+
+// about returns run.json. Unlike [run.look] it reads no file that grows with the run, unless run.json has no id.
+func (r *run) about() rundir.File {
+	f, _ := rundir.Read(r.dir) // the page of the run shows the error
+	if f.RunID != "" {
+		return f
+	}
+	if rows, err := dataset.Read(r.dir); err == nil {
+		f.RunID = rows.Manifest.RunID
+	}
+	return f
 }
 
 func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help string, value float64, labels ...string)) {
@@ -54,7 +78,6 @@ func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help
 	if p.Successes.Scored == p.Scored {
 		send(counter, "rollouts_succeeded_total", "Rollouts with a reward above search.solved_above.", float64(p.Successes.Count))
 	}
-	send(gauge, "reward_sum", "Sum of all rewards; divide it by focus_rollouts_scored_total.", p.Reward)
 	send(counter, "turns_total", "Turns, also those of folds.", float64(p.Turns))
 	send(counter, "generated_tokens_total", "Sampled tokens.", float64(p.Tokens))
 	send(counter, "prompt_tokens_total", "Tokens of the prompts that were sent.", float64(p.PromptTokens))

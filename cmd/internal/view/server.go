@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"focus/dataset"
+	"focus/rollout"
 )
 
 // Config says what is shown and who may see it.
@@ -131,10 +132,17 @@ func (s *Server) runPages(w http.ResponseWriter, a *asked) {
 
 // names returns the name of each run in addresses: the beginning of its id.
 func (s *Server) names() []string {
+	var ids []rollout.RunID
+	for _, r := range s.runs {
+		ids = append(ids, r.look().RunID)
+	}
+	return namesOf(ids)
+}
+
+func namesOf(ids []rollout.RunID) []string {
 	var out []string
-	for i, r := range s.runs {
-		name := string(r.look().RunID)
-		name = name[:min(8, len(name))]
+	for i, id := range ids {
+		name := string(id[:min(8, len(id))])
 		if name == "" || slices.Contains(out, name) {
 			name = strings.TrimPrefix(fmt.Sprintf("%s-%d", name, i+1), "-")
 		}

@@ -16,6 +16,9 @@ import (
 // longestTail is more than the longest line of metrics.jsonl.
 const longestTail = 1 << 20
 
+// usualTail holds a whole line of most runs.
+const usualTail = 16 << 10
+
 // continueMetrics makes metrics.jsonl, or returns the last progress in it. A line that was cut when the
 // process died is removed.
 func continueMetrics(path string) (Progress, error) {
@@ -39,8 +42,19 @@ func readLast(f *os.File) (p Progress, end int64, err error) {
 	if err != nil {
 		return p, 0, err
 	}
-	from := max(0, size-longestTail)
-	tail := make([]byte, size-from)
+	// Each scrape comes here, so it reads more only if the lines are long or damaged.
+	for length := int64(usualTail); ; length *= 4 {
+		from := max(0, size-length)
+		p, end, err = lastLineBetween(f, from, size)
+		if err != nil || end > from || from == 0 || length >= longestTail {
+			return p, end, err
+		}
+	}
+}
+
+// lastLineBetween is [readLast] for a part of the file. end is from if that part has no whole line.
+func lastLineBetween(f *os.File, from, to int64) (p Progress, end int64, err error) {
+	tail := make([]byte, to-from)
 	if _, err := f.ReadAt(tail, from); err != nil {
 		return p, 0, err
 	}
