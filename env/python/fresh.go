@@ -59,7 +59,10 @@ func (h *Host) confirmAnswer(ctx context.Context, c *call, a answer) answer {
 	}
 	// The session is lost with its worker. The error is marked as innocent, so the rollout is played
 	// again and the policy gets no bad reward for a leak.
-	c.code.warn(notice.PythonOverloaded, "leak", "a Python worker ended or ran out of memory in a call that works in a new one, so the code may leak. Its rollouts are run again, fewer at once; see python.log")
+	// A scheduler sends SIGTERM to all processes of a job, which is no sign of a leak.
+	if !a.terminated {
+		c.code.warn(notice.PythonOverloaded, "leak", "a Python worker ended or ran out of memory in a call that works in a new one, so the code may leak. Its rollouts are run again, fewer at once; see python.log")
+	}
 	if e, ok := errors.AsType[*Error](a.err); ok {
 		return answer{err: &Error{part: e.part, kind: kindLost, text: e.text, innocent: true}}
 	}

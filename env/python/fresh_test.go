@@ -1,6 +1,7 @@
 package python
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -84,4 +85,22 @@ func TestARewardReadsTheObjectOfADeadWorker(t *testing.T) {
 	got := r.Score(t.Context(), group)[0]
 	require.Nil(t, got.Failure)
 	require.Equal(t, 1., *got.Value)
+}
+
+// A scheduler sends SIGTERM to all processes of a job. SIGKILL can come from the kernel, when memory is short.
+func TestSIGTERMIsNoSignOfALeak(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	for signal, warnings := range map[string]int{"SIGTERM": 0, "SIGKILL": 1} {
+		h := newHost(t, 1, time.Minute)
+		h.Warnings() // from now on, the host holds them
+		code := "import signal, time\n" + strings.Replace(leaky, "os._exit(9)", "os.kill(os.getpid(), signal."+signal+"); time.sleep(60)", 1)
+		w := open(t, h, EnvConfig{Path: file(t, "env.py", code)})
+		var err error
+		for range 3 {
+			_, _, err = w.Step(t.Context(), begin(t, w, boxTask(0)), calls("look", `{"how":"death","word":"one"}`))
+		}
+		require.True(t, isLost(err), "%s: %v", signal, err)
+		require.Len(t, h.Warnings(), warnings, signal)
+	}
 }

@@ -74,6 +74,8 @@ type answer struct {
 	err  error
 	// ended says that the worker ended while it ran this call alone.
 	ended bool
+	// terminated says that SIGTERM has ended it.
+	terminated bool
 }
 
 // slot is the place of one worker. When its process ends, the next one takes the place.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -187,7 +188,7 @@ func (h *Host) ended(s *slot, p *process) bool {
 		case p.stuck && len(suspects) == 1 && c == suspects[0]:
 			c.answer <- answer{err: &Error{part: "python", kind: kindLimit, killed: true, text: fmt.Sprintf("took over %s and had to be killed", c.limit)}}
 		case c.home != nil && len(suspects) == 1 && c == suspects[0]:
-			c.answer <- answer{err: s.last.blamed(), ended: true}
+			c.answer <- answer{err: s.last.blamed(), ended: true, terminated: p.How() == "signal: "+syscall.SIGTERM.String()}
 		case c.home != nil:
 			c.answer <- answer{err: s.last}
 		case c.deaths >= maxDeaths:
