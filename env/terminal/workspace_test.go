@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"errors"
 	"path/filepath"
 	"testing"
 
@@ -136,4 +137,30 @@ func TestSnapshotsOutliveTheProcessUntilAllTasksAreFinished(t *testing.T) {
 			require.Equal(t, c.stay, len(stores) > 0, stores)
 		})
 	}
+}
+
+// After a standstill of focus the rollout is repeated, and must not find the command's timeout in the log.
+func TestADoubtfulAnswerIsNotLogged(t *testing.T) {
+	dir := t.TempDir()
+	e := opened(t, Config{}, dir)
+	log := openLog(t, dir)
+	answers := log.Answers(t.Context(), "a", "0")
+	p := begin(answers, t, e, needsFile)
+	first := p.says("echo $SRANDOM | tee f")
+	stoodStill := errors.New("stood still")
+	answers.Doubt = func() error { return stoodStill }
+	_, _, err := e.Step(t.Context(), p.Session, bash("cat f"))
+	require.ErrorIs(t, err, stoodStill)
+	require.NoError(t, p.Close())
+
+	answers = log.Answers(t.Context(), "a", "0")
+	ran := 0
+	answers.Doubt = func() error {
+		ran++
+		return nil
+	}
+	retry := begin(answers, t, e, needsFile)
+	require.Equal(t, first, retry.says("echo $SRANDOM | tee f"))
+	require.Equal(t, first, retry.says("cat f"))
+	require.Equal(t, 1, ran, "only the second command has run again")
 }

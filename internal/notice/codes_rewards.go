@@ -41,6 +41,9 @@ var (
 	TimeLimit = define("time-limit",
 		"A tool or a program reached its time limit, which counts as a mistake of the model.",
 		"If it is only slow, raise the limit that the warning names, or lower `run.concurrency`.")
+	Standstill = define("standstill",
+		"The job did not run for over a second, as when a scheduler or Ctrl-Z suspends it. So focus repeats the rollouts and rewards that were under way, with their tool calls.",
+		"Nothing, if the job was suspended. Otherwise check whether the machine swaps.")
 	EnvBroke = define("env-broke",
 		"A method of the environment, such as `step`, raised an error or ran out of time. So a rollout has no reward.",
 		"Fix the first error that the warning shows. `focus help environments` says what becomes of such a rollout.")

@@ -25,6 +25,9 @@ var ErrStale = errors.New("the files of a logged branch point are lost")
 //
 // A nil *Answers stands for a rollout outside a run. It has no entry, and keeps none.
 type Answers struct {
+	// Doubt returns an error once the answers of the world do not count any more; see [Answers.Check]. It can be nil.
+	Doubt func() error
+
 	log    *Log
 	task   rollout.TaskID
 	branch string
@@ -95,6 +98,15 @@ func (a *Answers) Get(k Key, answer any) bool {
 	}
 	_, payload, ok := a.log.get(a.name(k), k.kind)
 	return ok && json.Unmarshal(payload, answer) == nil
+}
+
+// Check returns an error if the answer that the world has just given must not be logged, as after a standstill in which
+// its time limit may have run out. The rollout is then repeated, and would find that answer again.
+func (a *Answers) Check() error {
+	if a == nil || a.Doubt == nil {
+		return nil
+	}
+	return a.Doubt()
 }
 
 // texts has buffers for the JSON of answers, which can be all observations of a rollout.

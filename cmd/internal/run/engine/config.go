@@ -127,6 +127,9 @@ type Config struct {
 	Stop <-chan struct{}
 	// FlushAfter returns how long a written group may wait before the sink is flushed.
 	FlushAfter func() time.Duration
+	// IsCallerStopped reports whether the user's Python process, in which code of the job runs, is suspended. Ctrl-Z
+	// does not reach focus, which has a session of its own. It can be nil.
+	IsCallerStopped func() bool
 	// Starved reports whether the process needs more cores than it has. It can be nil.
 	Starved func() bool
 	// NeedsSplit returns the value of [tally.Moment].NeedsSplit. It can be nil.

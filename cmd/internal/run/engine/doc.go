@@ -33,6 +33,8 @@
 //  13. Where branches replay, the first continuation of an expansion's last checkpoint takes over its session
 //     (idle.go). An idle session gives way to a rollout that needs its place (sessions.go, crowding.go). A try
 //     that may have failed because of one is repeated, and no row or budget shows that.
+//  14. A try or a call of a reward during which the process stood still does not count, and is repeated in the same
+//     way (standstill.go). The log keeps no answer that the world gave after the standstill.
 //
 // # Who waits or retries
 //

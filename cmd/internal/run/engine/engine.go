@@ -68,8 +68,9 @@ type engine struct {
 
 	// successes counts the expansions that did not fail. The goroutines of rollouts read it, to see
 	// whether the machine still works.
-	successes atomic.Int64
-	gauges    gauges
+	successes   atomic.Int64
+	gauges      gauges
+	standstills *standstills
 	// governor adjusts the concurrency to the load. It is nil if the concurrency is fixed.
 	governor *governor
 }
@@ -90,9 +91,13 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking, c.Policy.Abilities().PausedTime}
 	defer e.govern(ctx)()
 	defer e.sample()()
+	var stopWatching func()
+	e.standstills, stopWatching = watchStandstills(c.Warnings, c.IsCallerStopped)
+	defer stopWatching()
 	for name, s := range c.Sources {
 		e.sources[name] = c.open(s, c.Before(name))
 		e.sources[name].scorer.decode = e.decode
+		e.sources[name].scorer.standstills = e.standstills
 		e.sources[name].scorer.hasTools = s.HasTools
 		e.sources[name].scorer.multiTurn = s.MultiTurn
 	}

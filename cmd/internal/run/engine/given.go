@@ -98,6 +98,7 @@ func (e *engine) follow(ctx context.Context, at *expansionRun) (first rollout.St
 		}
 	}()
 	log := e.Log.Answers(at.run, at.task.Key(), givenBranch)
+	log.Doubt = at.stoodStill
 	var steps *replies.Steps
 	// The environment's answers are logged only if rollouts replay the prefix. Logged answers come without a session,
 	// so they do not help rollouts that start from a copy of the session.
@@ -106,6 +107,8 @@ func (e *engine) follow(ctx context.Context, at *expansionRun) (first rollout.St
 		steps = log.RecordSteps(givenBranch)
 	}
 	first, end, err := at.followWith(ctx, log)
+	// After a standstill, an observation that differs says nothing about the solved conversation.
+	err = cmp.Or(at.stoodStill(), err)
 	if err != nil {
 		return first, err
 	}

@@ -69,8 +69,9 @@ type rewardScorer struct {
 	decode   func([]rollout.TokenID) (string, []int)
 	hasTools bool
 	// multiTurn says that the source's environment can answer a reply, so that a rollout can have several turns.
-	multiTurn bool
-	warnings  *notice.Channel
+	multiTurn   bool
+	warnings    *notice.Channel
+	standstills *standstills
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.
@@ -110,7 +111,7 @@ func (j *rewardScorer) score(ctx context.Context, why scoringReason, states ...*
 			if unrendered != nil {
 				scores[i] = slices.Repeat([]reward.Score{{Failure: unrendered}}, len(states))
 			} else if p.Uncounted == uncounted {
-				wg.Go(func() { scores[i] = j.ask(ctx, p, j.samplesFor(p, samples)) })
+				wg.Go(func() { scores[i] = j.askUndisturbed(ctx, p, j.samplesFor(p, samples)) })
 			}
 		}
 		wg.Wait()

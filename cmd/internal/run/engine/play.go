@@ -73,6 +73,10 @@ type expansionRun struct {
 	unused tally.UnusedSummaries
 	// lost says why the session that the expansion took over was given up, or is nil.
 	lost error
+	// stoodStill returns an error if the process has stood still during the current try. repeats counts the tries that
+	// were repeated for that reason.
+	stoodStill func() error
+	repeats    int
 }
 
 // attempts plays an expansion, and retries it after a failure. The log of replies has what the model said before the
@@ -136,9 +140,9 @@ func withReasonForReplay(ctx context.Context, err, lost error) error {
 	return fmt.Errorf("%w. It was replayed because %s", err, lost.Error())
 }
 
-// endTry ends one try of an expansion, and reports whether to repeat it because a kept or idle session may have caused
-// its error. The repetition belongs to the same attempt, so it uses no retry and the rows do not show it. Each cause
-// can occur once for an expansion.
+// endTry ends one try of an expansion, and reports whether to repeat it because of a standstill, or because a kept or
+// idle session may have caused its error. The repetition belongs to the same attempt, so it uses no retry and the rows
+// do not show it. Each cause but a standstill can occur once for an expansion.
 func (e *engine) endTry(ctx context.Context, at *expansionRun, err error) (again bool) {
 	// The session that was handed over is still open if the player has not taken it.
 	closeKept(at.handover.From.Swap(nil))
@@ -157,6 +161,9 @@ func (e *engine) endTry(ctx context.Context, at *expansionRun, err error) (again
 		return false
 	case errors.Is(err, replay.ErrLost):
 		return true
+	case errors.Is(err, errStandstill):
+		at.repeats++
+		return at.repeats <= maxRepeats
 	}
 	return !hadSession && at.openings.reported.Load() && e.makeRoom(ctx, at)
 }
@@ -215,6 +222,7 @@ func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Rep
 func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) error {
 	defer account.Begin(ctx, account.Player).End()
 	began := time.Now()
+	at.stoodStill = e.standstills.fromNow()
 	x := e.expansion(ctx, at)
 	if x.From != nil {
 		// The cost includes the tool calls of a replay even if a session is taken over instead, because
@@ -228,6 +236,7 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 		}
 	}
 	x.Log = e.Log.Answers(at.run, at.task.Key(), at.x.Branch)
+	x.Log.Doubt = at.stoodStill
 	// The count of scored tokens is atomic, because a context manager can score in several goroutines.
 	var scored atomic.Int64
 	x.Scored = func(tokens int) { scored.Add(int64(tokens)) }
@@ -240,6 +249,11 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
 	e.gauges.playing.Add(-1)
 	at.countScores(int(scored.Load()), cost)
+	if err := at.stoodStill(); err != nil {
+		// No branch may start from these checkpoints either, because an observation in them can say "took over 5s".
+		releaseAll(path)
+		return err
+	}
 	if err == nil {
 		err = cmp.Or(checkHint(x, path), e.Values.checkPictures(path))
 	}
@@ -298,6 +312,10 @@ func (e *engine) expansion(ctx context.Context, at *expansionRun) *agent.Expansi
 	x := &agent.Expansion{
 		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: at.replies,
 		Step: func(added []*rollout.Turn) {
+			if at.stoodStill() != nil {
+				// The try will be repeated, and the summary must not count its timeouts as mistakes.
+				return
+			}
 			// A retry plays the turns of the earlier attempts again, and they must count only once.
 			before := seen
 			seen += len(added)

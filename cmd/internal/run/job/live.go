@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"focus/cmd/internal/run/engine"
@@ -12,6 +13,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/python"
 	"focus/internal/blame"
+	"focus/internal/child"
 	"focus/internal/config"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
@@ -229,6 +231,9 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		ComparesHints:    method.ComparesHints(l.Algorithm.Estimate.Method),
 		CreditsMistakes:  l.Algorithm.Estimate.readsMistakes(),
 		UnscoredKeepLoss: l.Plan.Legacy().UnscoredKeepLoss,
+	}
+	if l.Plan.Caller != nil {
+		c.IsCallerStopped = func() bool { return child.IsStopped(os.Getppid()) }
 	}
 	for _, s := range l.Sources {
 		s.Sandboxed = s.Env.Abilities().Terminal != nil

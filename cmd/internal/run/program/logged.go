@@ -91,6 +91,9 @@ func logRollout(log *replies.Answers, s rollout.State, l lineage) error {
 	if log == nil {
 		return nil
 	}
+	if err := log.Check(); err != nil {
+		return err
+	}
 	p := loggedState{State: s, After: l.After, Seed: packMessages(s.Seed...), Messages: packMessages(s.Messages.AppendTo(nil)...)}
 	p.State.Task, p.State.Seed = rollout.Task{}, nil
 	turns := slices.Collect(s.Turns())
