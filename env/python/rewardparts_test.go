@@ -215,6 +215,7 @@ func TestWhatARewardGetsFromItsTrainer(t *testing.T) {
 		{`{"parses_replies": true}`, "0", "completions", "completions[0][0]['content']", "4", ""},
 		{`{"max_steps": 40, "steps_per_epoch": 8}`, "12", state, "trainer_state.global_step, trainer_state.max_steps, trainer_state.epoch", "(12, 40, 1.5)", ""},
 		{`{}`, "global_step_7+lora2", state, "trainer_state.global_step", "7", ""},
+		{`{}`, "tinker://4f:train:0/sampler_weights/step-9", state, "trainer_state.global_step", "9", ""},
 		{`{}`, "3fa9", state, "trainer_state.global_step", "0", `"3fa9" of the weights names no step`},
 		{`{}`, "3", state, "trainer_state.max_steps", "1", "has not told focus max_steps"},
 	} {

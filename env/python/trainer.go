@@ -8,8 +8,8 @@ import (
 )
 
 // stepName matches the versions of weights that name a step, such as 120, v120 and global_step_120. A server
-// with an adapter appends its name: 120+lora.
-var stepName = regexp.MustCompile(`^[A-Za-z_ -]*(\d{1,9})(?:\+.*)?$`)
+// with an adapter appends its name: 120+lora. For a checkpoint of Tinker, the last part of its path counts.
+var stepName = regexp.MustCompile(`^(?:tinker://.*/)?[A-Za-z_ -]*(\d{1,9})(?:\+.*)?$`)
 
 // step returns the trainer_state.global_step that a reward for TRL gets. The number comes from the version of the
 // weights, because that is also right after a resume and on each worker of a cluster.

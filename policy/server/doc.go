@@ -66,6 +66,11 @@
 //  19. With OmitSeeds, a replica gets no seeds if its probe has seen replies differ without them. A request that
 //     is sent again is then a new sample.
 //
+// A hosted service is reached through the Python package's plug-in for Tinker (hosted.go):
+//
+//  20. Its labels name saved checkpoints, and each reply has the one that sampled it. A pause waits for its replies.
+//  21. Its probe has no time limit. A refusal of the service stops the job.
+//
 // A policy:
 //
 //	cfg := server.Defaults()

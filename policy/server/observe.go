@@ -124,7 +124,7 @@ func (ob *observer) readState(ctx context.Context, r *replica) (s observedState,
 func (ob *observer) relabel(ctx context.Context, r *replica, s observedState, l update.Label) (now observedState, takes bool, err error) {
 	p := ob.prober.newProbe(r)
 	admin := r.conn.WithKey(os.Getenv(ob.adminKeyEnv))
-	if p.NamesWeights && !p.Router {
+	if p.NamesWeights && !p.Router && !p.hosted() {
 		takes, err = p.tryRoute(ctx, func() error { return p.id.Dialect.Relabel(ctx, admin, l.String()) })
 	}
 	if !takes {

@@ -77,6 +77,10 @@ func (p *probe) runSteps(ctx context.Context) error {
 
 // step runs one step of the probe under its time limit, and turns its error into a statement about the server.
 func (p *probe) step(ctx context.Context, ask func(context.Context) error) error {
+	if p.hosted() {
+		// A service can need minutes to load a checkpoint. A new request would wait at the end of its queue again.
+		return describeFailure(ask(ctx))
+	}
 	limited, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	err := ask(limited)
@@ -168,6 +172,9 @@ const tokenizerText = "Hello, wörld!  It's 2026-11-30;\n\tx += 1234567 世界 C
 // checkTokenizer compares the server's tokenizer with ours, if the server has a route for it. With the
 // tokenizer of another model, every prompt would be meaningless.
 func (p *probe) checkTokenizer(ctx context.Context) error {
+	if p.id.Dialect.Agrees == nil {
+		return nil
+	}
 	var same bool
 	p.TokenizerChecked = p.hasRoute(ctx, func() (err error) {
 		same, err = p.id.Dialect.Agrees(ctx, p.r.conn, p.Model, tokenizerText, p.model.chat().Encode(tokenizerText))
@@ -183,7 +190,7 @@ func (p *probe) checkTokenizer(ctx context.Context) error {
 // is not asked for its load, because it would report any one of its workers.
 func (p *probe) findRoutes(ctx context.Context) error {
 	d, c := p.id.Dialect, p.r.conn
-	p.Load = !p.Router && p.hasRoute(ctx, func() error {
+	p.Load = !p.Router && d.Load != nil && p.hasRoute(ctx, func() error {
 		reported, err := d.Load(ctx, c)
 		if !p.Offloads && dialect.Sum(reported).Offloads {
 			// Only the server's counters show a connector from --kv-transfer-config, and they do not say which

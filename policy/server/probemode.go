@@ -12,13 +12,19 @@ import (
 
 // measureMode finds out whether the logprobs are raw or processed. At temperature 0.5 the
 // difference between two logprobs doubles if they are processed, and stays the same if they are raw.
-func (p *probe) measureMode(ctx context.Context) error {
+func (p *probe) measureMode(ctx context.Context) (err error) {
 	set := p.cfg.LogprobMode
 	p.Mode = p.id.Dialect.Mode
-	if p.masks {
+	switch {
+	case p.masks:
 		p.Mode = rollout.LogprobsProcessed // a vLLM that returns masks starts only with processed logprobs
-	} else if p.Mode == "" {
+	case p.hosted():
+		p.Mode, err = p.measureHostedMode(ctx)
+	case p.Mode == "":
 		p.Mode = modeOf(p.alternatives(ctx, 1), p.alternatives(ctx, 0.5))
+	}
+	if err != nil {
+		return err
 	}
 	if p.Mode == "" && set == "" {
 		p.Mode = p.modeByTruncation(ctx)

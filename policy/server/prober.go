@@ -104,6 +104,9 @@ func (pb *prober) checkArrays(ctx context.Context, sp rollout.SamplingParams) er
 			continue
 		}
 		err := cmp.Or(p.checkGivesArrays(sp), p.checkTopK(sp))
+		if err == nil && p.hosted() {
+			err = p.id.Dialect.Accepts(sp)
+		}
 		if err == nil && len(sp.Arrays) > 0 {
 			p.prompt = rollout.NewTokens(pb.model.chat().Encode("Count: 1 2 3")...)
 			req := p.greedyRequest(2)

@@ -35,6 +35,9 @@ const (
 	limitWithoutLoad   = 512
 )
 
+// hosted reports whether the server is known to pass its requests on to a hosted service.
+func (s *probeResult) hosted() bool { return s.id.Dialect != nil && s.id.Dialect.Hosted }
+
 // takesParts reports whether a long reply may be sampled in parts on this server.
 func (s *probeResult) takesParts() bool { return s.id.Cache > 0 && s.id.Dialect.Continues }
 

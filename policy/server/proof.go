@@ -81,7 +81,8 @@ func (r *replica) bestProof(s observedState) proof {
 // hasTrainerName reports whether the weights in an observed state have a name that the replica would not show after a
 // restart. The caller holds the fleet's lock.
 func (r *replica) hasTrainerName(s observedState) bool {
-	return s.Name != "" && s.Name != r.firstName && s.Name != r.probeResult.Load().id.FirstWeights
+	found := r.probeResult.Load()
+	return s.Name != "" && (found.hosted() || s.Name != r.firstName && s.Name != found.id.FirstWeights)
 }
 
 // proofFor returns the proof that a replica must show to get work with these weights of a trainer. The caller holds

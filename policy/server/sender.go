@@ -54,7 +54,7 @@ func (sd *sender) send(ctx context.Context, r *replica, s *probeResult, req *dia
 	defer cancel()
 	r.running.Store(req.ID, cancel)
 	defer r.running.Delete(req.ID)
-	part, err := s.id.Dialect.Send(limited, r.conn, s.withoutUnsupportedStops(req))
+	part, err := sd.exchange(limited, r, s, req)
 	if kindOf(err) == policy.KindUnreachable && !neverSent(err) {
 		sd.aborter.abort(r, s, req.ID)
 		if ctx.Err() == nil && errors.Is(limited.Err(), context.DeadlineExceeded) {
@@ -73,6 +73,14 @@ func (sd *sender) send(ctx context.Context, r *replica, s *probeResult, req *dia
 		}
 	}
 	return part, err
+}
+
+// exchange sends a request with the stops in the form that its server takes, and returns the checked reply.
+func (sd *sender) exchange(ctx context.Context, r *replica, s *probeResult, req *dialect.Request) (dialect.Piece, error) {
+	if s.hosted() {
+		return sd.sendHosted(ctx, r, s.id.Dialect, req)
+	}
+	return s.id.Dialect.Send(ctx, r.conn, s.withoutUnsupportedStops(req))
 }
 
 // fillRequest gives a request a new id, and adds what its server needs to know, such as the name of the model.

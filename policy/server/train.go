@@ -92,7 +92,7 @@ func (u *updateTracker) setFirstLabel(ctx context.Context, r *replica, s observe
 	case takesLabels && l.Mark != "" && s.Mark == "":
 		// The server has just restarted, or several servers share its address. It gets no proof.
 		return s, errLabelLost
-	case !takesLabels && s.started == "":
+	case !takesLabels && s.started == "" && !r.probeResult.Load().hosted():
 		warnOfNoProof(u.warnings, r)
 	}
 	return s, nil

@@ -62,6 +62,10 @@ type Dialect struct {
 	AlwaysSeeded bool
 	// Renames says that the name of the model can change with its weights.
 	Renames bool
+	// Hosted says that the server passes requests on to a service that samples from saved checkpoints. The label of the
+	// weights is the name of a checkpoint, so it needs no other proof. Requests wait in the service's queue for any time.
+	// The service takes stop ids or stop strings, but not both.
+	Hosted bool
 
 	path   string
 	encode func([]byte, *Request) []byte
@@ -186,6 +190,8 @@ func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, e
 		switch {
 		case errors.Is(e, policy.ErrContextFull):
 			e.Detail = fmt.Sprintf("%d prompt ids and max_tokens %d: %s", o.Prompt.Len(), o.Max, e.Detail)
+		case d.Hosted:
+			markFinal(e)
 		case e.Status == http.StatusNotFound:
 			e.Detail += fmt.Sprintf("; is it a %s server, and is the model served under this name?", d.Engine)
 		}

@@ -97,6 +97,8 @@ func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
 	case base.Owner == "llamacpp":
 		id.Dialect = Llama()
 		list = append(list, llamaAdapters(ctx, c, base.ID)...)
+	case base.Owner == tinkerOwner:
+		id.Dialect = tinker()
 	case base.Owner == "sglang":
 		id.Dialect = SGLang()
 	case id.Router && base.Owner == "local":
