@@ -53,7 +53,7 @@ TOPICS = {
 }
 MODULES = [
     f"focus_rollouts.{name}"
-    for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")
+    for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl", "plugins.tinker")
 ] + ["focus_sandbox"]
 TYPES = [
     "job.Path",

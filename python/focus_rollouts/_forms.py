@@ -1,5 +1,6 @@
 """The types of the values that a job can have only in Python. The generated package `keys` builds on them."""
 
+import abc
 import os
 from collections.abc import Callable, Hashable, Iterator, Mapping, MappingView, Sequence
 from typing import Any, Protocol, TypeAlias
@@ -50,6 +51,19 @@ class Values(Protocol):
 class Compacts(Protocol):
     @property
     def compact(self) -> Code: ...
+
+
+class ServedPolicy(abc.ABC):
+    """A policy that a plug-in serves from this process. A job takes it in place of the section `policy`."""
+
+    @property
+    @abc.abstractmethod
+    def version(self) -> str:
+        """The name of the weights that sample now."""
+
+    @abc.abstractmethod
+    def _job_keys(self) -> dict[str, Any]:
+        """Returns the keys of the section."""
 
 
 Rows: TypeAlias = Sequence[object] | Indexed | Counted | Frame | MappingView

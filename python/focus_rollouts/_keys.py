@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from . import _arguments, _guesses, _tasks, _wire
+from ._forms import ServedPolicy
 from .context import Trigger
 from .context._sections import is_built_in, section_of
 
@@ -65,6 +66,7 @@ class Keys:
         self.lines: list[Line] = []  # to the other ranks of a trainer, if they run rewards and environments too
         self._paths: dict[str, str] = {}  # of the objects, by the keys of their sections
         self._changed_args: list[str] = []
+        self.version = ""  # of the weights, if the policy is an object that names them
         keys = dict(keywords or {})
         if isinstance(job, Keys):
             vars(self).update({name: copy.copy(value) for name, value in vars(job).items()})
@@ -121,6 +123,10 @@ class Keys:
 
     def _plain(self, key: str, value: object) -> Any:
         place = _place_of(key)
+        if isinstance(value, ServedPolicy):
+            if place == "policy":
+                self.version = value.version
+            value = value._job_keys()
         if (tasks := _TASKS.fullmatch(place)) and _tasks.are_rows(value):
             table = _tasks.Table()
             path = _tasks.store(value, table)

@@ -102,7 +102,7 @@ class Job:
         flags = {
             "out": os.fspath(out or ""),
             "max-staleness": max_staleness,
-            "version": version,
+            "version": version or self._keys.version or version,
             "replace": replace,
             "addr": addr,
         }
@@ -165,6 +165,9 @@ class Job:
                 self._run = Run(os.path.normpath(os.path.join(self._folder, described["dir"])))
                 if self._first_state is not None:
                     self._send("PUT /v1/state", self._first_state, None)
+                if self._keys.version:  # such a policy knows its weights, also after a training was rolled back
+                    self._send("POST /v1/pause", None, None)
+                    self._send("POST /v1/resume", {"version": described["version"], "failed": False}, None)
                 self._is_ready = True
         self._warn_of_values(list(self._keys.tables.values()))
 

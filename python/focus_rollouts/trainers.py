@@ -189,11 +189,16 @@ def areal(row: Row, versions: Mapping[str, int]) -> dict[str, Any]:
 
 def tinker(row: Row) -> tinker_api.Datum:
     """Returns Tinker's `Datum` for the loss functions `importance_sampling` and `ppo`."""
+    return _tinker(row, 1)
+
+
+def _tinker(row: Row, factor: int) -> tinker_api.Datum:
     refuse_pictures(row, "Tinker")
     from tinker import Datum, ModelInput
 
     # Each token predicts the next one. Tokens without loss have advantage 0.
-    targets = {"target_tokens": row["token_ids"][1:], "logprobs": old_logprobs(row)[1:], "advantages": weighted(row)[1:]}
+    advantages = [factor * one for one in weighted(row)[1:]]
+    targets = {"target_tokens": row["token_ids"][1:], "logprobs": old_logprobs(row)[1:], "advantages": advantages}
     return Datum(model_input=ModelInput.from_ints(row["token_ids"][:-1]), loss_fn_inputs=targets)
 
 

@@ -42,7 +42,7 @@ class PolicyScripted(TypedDict, total=False):
 
     kind: Required[Literal["scripted"]]
     """replies from a list or a file, to try a job without a model; its rollouts cannot be trained on"""
-    path: _forms.Text | Sequence[Any]
+    path: _forms.Text | Sequence[Any] | _forms.ServedPolicy
     """A list, or a YAML file with one. A list of replies answers the requests of each rollout in their order, also
     those for notes, and its last reply repeats. A reply is a text, a tool call with `name` and `arguments`, or
     a list of these, which the branches take in turn. Or the list has entries with `prompt` and `turns`. A
@@ -296,5 +296,6 @@ Policy: TypeAlias = (
     | PolicyTinylm
     | PolicyVllm
     | Literal["openai", "scripted", "server", "tinylm", "vllm"]
+    | _forms.ServedPolicy
 )
 """The model that generates the rollouts, and where it runs. Required."""

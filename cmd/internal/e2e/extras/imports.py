@@ -9,7 +9,7 @@ MODULES = {
     "hf": ["focus_rollouts.hf", "PIL.Image", "transformers.models.qwen2.modeling_qwen2"],
     "peft": ["peft"],
     "skyrl": ["focus_rollouts.plugins.skyrl"],
-    "tinker": ["focus_rollouts.trainers", "tinker"],
+    "tinker": ["focus_rollouts.trainers", "focus_rollouts.plugins.tinker"],
     "trl": ["focus_rollouts.plugins.trl"],
     "verl": ["focus_rollouts.plugins.verl", "verl.trainer.main_ppo"],
     "vllm": ["vllm.sampling_params"],

@@ -8,13 +8,13 @@ import secrets
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from .requests import Distribution, Engine, Refused, Request, Token
+from .requests import Distribution, Limits, Refused, Request, Token
 
 Json = dict[str, Any]
 _NEUTRAL = {"n": 1, "repetition_penalty": 1, "presence_penalty": 0, "frequency_penalty": 0}
 
 
-def read_completion(body: Json, engine: Engine) -> Request:
+def read_completion(body: Json, engine: Limits) -> Request:
     """Reads a request to /v1/completions."""
     request = _read(body["prompt"], body, engine)
     request.name = f"cmpl-{body.get('request_id')}-0"
@@ -22,7 +22,7 @@ def read_completion(body: Json, engine: Engine) -> Request:
     return request
 
 
-def read_generate(body: Json, engine: Engine) -> Request:
+def read_generate(body: Json, engine: Limits) -> Request:
     """Reads a request to /inference/v1/generate."""
     request = _read(body["token_ids"], body["sampling_params"], engine)
     request.name = f"generate-tokens-{body.get('request_id')}"
@@ -33,7 +33,7 @@ def read_generate(body: Json, engine: Engine) -> Request:
     return request
 
 
-def _read(prompt: list[int], params: Mapping[str, Any], engine: Engine) -> Request:
+def _read(prompt: list[int], params: Mapping[str, Any], engine: Limits) -> Request:
     how = Distribution(
         float(params["temperature"]), int(params["top_k"]), float(params["top_p"]), float(params["min_p"])
     )

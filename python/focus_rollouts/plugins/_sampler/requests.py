@@ -33,6 +33,18 @@ class Refused(Exception):
     """The request is wrong, so another attempt would fail too."""
 
 
+class Failed(Exception):
+    """The request is right, but has no answer. The job reads from the HTTP status what to do."""
+
+    def __init__(self, status: int, detail: object) -> None:
+        super().__init__(detail)
+        self.status = status
+
+
+# The job waits for a model that is "unavailable", sends a request again that has "failed", and stops at "denied".
+_STATUS = {"unavailable": 503, "failed": 500, "denied": 422}
+
+
 @dataclasses.dataclass(eq=False)
 class Request:
     """Asks for a reply, or with `scores` for the logprobs of each id of the prompt but the first. The engine fills `tokens`."""
@@ -70,7 +82,8 @@ class Request:
     def end(self, finish: str, detail: int | str | None = None) -> None:
         """Ends the request, so that the server sends its answer. Only the first call counts.
 
-        finish: "stop", "length" or "abort", as in vLLM. With "refused" or "unavailable", the answer is an error.
+        finish: "stop", "length" or "abort", as in vLLM. With "refused", "unavailable", "failed" or "denied", the
+        answer is an error.
         detail: the stop id, the stop string, or the text of the error.
         """
         with self._ending:
@@ -78,6 +91,13 @@ class Request:
                 self.finish = finish
                 self.detail = detail
                 self.ended.set()
+
+    def check_answered(self) -> None:
+        """Raises the error with which the request has ended, if any."""
+        if self.finish == "refused":
+            raise Refused(self.detail)
+        if self.finish in _STATUS:
+            raise Failed(_STATUS[self.finish], self.detail)
 
 
 class Queue:
@@ -100,16 +120,21 @@ class Queue:
             return list(self._requests)
 
 
-class Engine(Protocol):
+class Limits(Protocol):
+    """What a model takes: its context length and its number of ids. masks says that it returns sampling masks."""
+
+    window: int
+    vocabulary: int
+    masks: bool
+
+
+class Engine(Limits, Protocol):
     """A model that answers requests.
 
     It returns the logprobs after temperature, top-k, top-p and min-p have been applied.
     """
 
-    window: int
-    vocabulary: int
     batch_size: int
-    masks: bool
 
     def run(self, queue: Queue) -> None:
         """Works on the pending requests. The next call continues each request that has not ended."""

@@ -1,0 +1,103 @@
+"""Turns a request into a call of the SDK, and the call's result or error into the request's end."""
+
+from __future__ import annotations
+
+import concurrent.futures
+
+import tinker
+
+from .._sampler.requests import Request, Token
+from .checkpoints import without_key
+
+# SkyRL's server keeps seeds in 32 bits.
+_SEEDS = 2**31
+_ADVICE = {
+    401: "Set TINKER_API_KEY to a valid key",
+    402: "The budget is spent, and the SDK has waited for more as long as the service allows",
+    403: "The key has no access to this model or checkpoint",
+    404: "The checkpoint may have expired, or its session may have ended",
+}
+
+
+class _Unusable(Exception):
+    """The service's answer cannot become a row, and its other answers will have the same fault."""
+
+
+def send(client: tinker.SamplingClient, request: Request) -> concurrent.futures.Future[tinker.SampleResponse]:
+    """Starts a request, and returns at once."""
+    prompt = tinker.ModelInput.from_ints(request.prompt)
+    if request.scores:
+        one_token = tinker.SamplingParams(max_tokens=1)  # The API cannot score without sampling.
+        call = client.sample(prompt, 1, one_token, include_prompt_logprobs=True, topk_prompt_logprobs=request.top)
+    else:
+        call = client.sample(prompt, 1, _parameters(request))
+    future: concurrent.futures.Future[tinker.SampleResponse] = call.future()
+    return future
+
+
+def _parameters(request: Request) -> tinker.SamplingParams:
+    how = request.distribution
+    return tinker.SamplingParams(
+        max_tokens=request.max_tokens,
+        seed=request.seed % _SEEDS,
+        # The API takes texts or ids. Beside its stop texts, the job sends the texts of its stop ids.
+        stop=list(request.stop_strings or request.stop_ids),
+        temperature=how.temperature,
+        top_k=how.top_k or -1,
+        top_p=how.top_p,
+    )
+
+
+def receive(request: Request, response: tinker.SampleResponse) -> None:
+    """Ends a request with the service's answer. It raises an error if that answer is of no use."""
+    if request.scores:
+        request.tokens = _scores(request, response)
+        request.end("length")
+        return
+    [reply] = response.sequences
+    if not reply.tokens or len(reply.logprobs or ()) != len(reply.tokens):
+        raise _Unusable("a reply has no tokens, or not one logprob for each token")
+    for one, logprob in zip(reply.tokens, reply.logprobs or ()):
+        request.tokens.append(Token(one, logprob, {}))
+        # With stop texts the service does not know the stop ids, so it may have sampled on.
+        if one in request.stop_ids:
+            request.end("stop", one)
+            return
+    if reply.stop_reason == "length":
+        request.end("length")
+    elif request.stop_strings:
+        request.end("stop", "a stop text")  # The job finds out which one, and checks that the ids have it.
+    else:
+        raise _Unusable("a reply has stopped without a stop id at its end, so its last token is unknown")
+
+
+def _scores(request: Request, response: tinker.SampleResponse) -> list[Token]:
+    logprobs = (response.prompt_logprobs or [])[1:]
+    tops = (response.topk_prompt_logprobs or [])[1:] if request.top else [[]] * len(logprobs)
+    if not len(logprobs) == len(tops) == len(request.prompt) - 1:
+        raise _Unusable("the service has not returned the logprobs of a prompt that were asked for")
+    tokens = []
+    for one, logprob, top in zip(request.prompt[1:], logprobs, tops):
+        if logprob is None:
+            raise _Unusable("the service has left out the logprob of a token of a prompt")
+        tokens.append(Token(one, logprob, dict(top or ())))
+    return tokens
+
+
+def fail(request: Request, error: BaseException, client: tinker.SamplingClient) -> None:
+    """Ends a request with an error of the SDK.
+
+    The SDK itself waits for a full queue, and repeats a request after a lost connection, a lost result or the statuses
+    408, 409, 429 and 5xx. It gives up after two hours without any reply, or after an hour of status 402.
+    """
+    # While it waits for a result, the SDK wraps a status in a ValueError.
+    status = getattr(error, "status_code", 0) or getattr(error.__cause__, "status_code", 0)
+    text = without_key(f"Tinker: {type(error).__name__}: {error}", client)
+    if isinstance(error, tinker.APIConnectionError) or status in (408, 409, 429) or status >= 500:
+        request.end("unavailable", text)
+    elif status == 410 or isinstance(error, tinker.RequestFailedError) and error.category != "user":
+        request.end("failed", text)
+    else:
+        # The job has checked each request, so none is at fault. To drop just those that are refused, such as the longest,
+        # would bias the data. The advice comes first, because the job shortens the text.
+        request.end("denied", f"{_ADVICE[status]}. {text}" if status in _ADVICE else text)

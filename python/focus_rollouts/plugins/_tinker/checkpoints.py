@@ -1,0 +1,57 @@
+"""Asks the service what a sampling client samples from. The SDK's private names are read only here (tinker 0.43.0)."""
+
+from __future__ import annotations
+
+import os
+from typing import NamedTuple
+
+import tinker
+
+_NO_PATH = (
+    "the service names no saved checkpoint for this sampling client. Make the client with "
+    "create_sampling_client(model_path=trainer.save_weights_for_sampler(NAME).result().path). "
+    "For a base model or an unnamed snapshot, name the weights with version=. "
+    "A client of the kind 'inflight' cannot be used, because its weights change during a reply"
+)
+
+
+class Checkpoint(NamedTuple):
+    """Weights that never change, with the client that samples from them."""
+
+    name: str
+    client: tinker.SamplingClient
+
+
+def checkpoint_of(client: tinker.SamplingClient | tinker.APIFuture[tinker.SamplingClient], version: str) -> Checkpoint:
+    """Names the weights of a client by their path, unless the user has given a version."""
+    ready = client.result() if isinstance(client, tinker.APIFuture) else client
+    if not isinstance(ready, tinker.SamplingClient):
+        raise TypeError(f"client: this is a {type(ready).__name__}. Pass what create_sampling_client returns")
+    name = version or ready._get_sampler_submit().result().model_path
+    if not name:
+        raise ValueError(_NO_PATH)
+    return Checkpoint(name, ready)
+
+
+def window_of(client: tinker.SamplingClient) -> int:
+    """Returns the context length that the service allows, which can be less than the model's own."""
+    model = client.get_base_model()
+    for one in tinker.RestClient(client.holder).get_server_capabilities().result().supported_models:
+        if one.model_name == model and one.max_context_length:
+            return int(one.max_context_length)
+    raise ValueError(f"window: the service does not tell the context length of {model}. Pass it, as in window=32768")
+
+
+def tokenizer_of(client: tinker.SamplingClient) -> str:
+    """Returns the folder of the base model, or its name on Hugging Face."""
+    model: str = client.get_base_model()
+    if os.path.isdir(model):
+        return model
+    # The service has variants of a model, such as ORG/MODEL:peft:131072 and ORG/MODEL/VARIANT.
+    return "/".join(model.partition(":")[0].split("/")[:2])
+
+
+def without_key(text: str, client: tinker.SamplingClient) -> str:
+    """Hides the client's API key, which a service or a proxy may quote in an error."""
+    key = client.holder._api_key
+    return text.replace(key, "[key]") if key else text
