@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Self
 
+from ._wire import JobError, request
 from .row import Row
 
 if TYPE_CHECKING:
@@ -69,6 +70,13 @@ def is_hash(name: str) -> bool:
 
 def has_hash(content: bytes, sha256: str) -> bool:
     return hashlib.sha256(content).hexdigest() == sha256
+
+
+def fetch_picture(url: str, key: str, sha256: str) -> bytes:
+    content: bytes = request(url, key, f"GET /v1/pictures/{sha256}").to_pybytes()
+    if not has_hash(content, sha256):
+        raise JobError(f"image {sha256} of the job at {url} is damaged: its bytes have another SHA-256")
+    return content
 
 
 def pictures(row: Row) -> list[Image]:

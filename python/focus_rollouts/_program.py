@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from . import _shield
 from ._caller import Link
-from ._wire import JobError, request
+from ._wire import JobError, NoTasksLeft, request
 
 if TYPE_CHECKING:
     from ._messages import JobAddress, JobDescription, JobFlags
@@ -113,8 +113,28 @@ def start(
     return process, pid, address["url"], address["key"]
 
 
-def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: str, link: Link | None = None) -> None:
-    """Lets the program close the files of its run. A fork of its owner leaves it alone."""
+def ends_well(error: BaseException | None) -> bool:
+    """Says whether a training is done if this error, or no error, ends it. Otherwise it may be started again."""
+    if isinstance(error, SystemExit):
+        return error.code in (None, 0)
+    return error is None or isinstance(error, NoTasksLeft)
+
+
+def end(
+    process: subprocess.Popen[bytes],
+    pid: int,
+    owner: int,
+    url: str,
+    key: str,
+    link: Link | None = None,
+    *,
+    done: bool = False,
+) -> None:
+    """Lets the program close the files of its run. A fork of its owner leaves it alone.
+
+    done: ends the workers too. It is false for a job that nobody has closed, because Python does not tell its last
+    handlers whether the process fails, as after `sys.exit(1)`.
+    """
     if os.getpid() != owner:
         return
     try:
@@ -122,6 +142,9 @@ def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: s
             link.close()
     finally:
         if process.poll() is None:
+            # This comes before the signal, which alone would be a scheduler's.
+            with contextlib.suppress(JobError, TimeoutError):  # a job that cannot answer keeps its workers
+                request(url, key, "DELETE /v1/job" if done else "POST /v1/workers/keep", timeout=5)
             _stop(process, pid, url, key)
 
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
+import sys
 from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, ParamSpec, Self, TypeVar
 
-from . import _caller
+from . import _caller, _program
 from ._across import ObjectTask
 from ._wire import Hangup, JobError, hangup
 from .batch import Batch
@@ -25,7 +26,7 @@ class AsyncJob:
         async with AsyncJob(Job("job.yaml")) as job:
             batch = await job.batch(groups=8)
 
-    `batch`, `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe`, `warnings` and `close` take the same arguments as in `Job`.
+    `batch`, `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe` and `warnings` take the same arguments as in `Job`.
     So does `paused`, which needs `async with`.
 
     job: The job. If you make it within your coroutine, its async objects run in your event loop.
@@ -36,11 +37,7 @@ class AsyncJob:
         self._object_task: ObjectTask | None = None
         self._pausing_task: asyncio.Task[Any] | None = None  # the task that is inside `paused`
         self.play, self.evaluate = self._awaited(job.play), self._awaited(job.evaluate)
-        self.update_weights, self.describe, self.close = (
-            self._awaited(job.update_weights),
-            self._awaited(job.describe),
-            self._awaited(job.close),
-        )
+        self.update_weights, self.describe = self._awaited(job.update_weights), self._awaited(job.describe)
         self.open_rollout = self._awaited(job.open_rollout)
         self.warnings = self._awaited(job.warnings)
         self.state_dict, self.load_state_dict = self._awaited(job.state_dict), self._awaited(job.load_state_dict)
@@ -56,8 +53,15 @@ class AsyncJob:
             raise
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, _kind: object = None, error: BaseException | None = None, *_: object) -> None:
+        self.job._is_done = _program.ends_well(error)
         await self.close()
+
+    async def close(self) -> None:
+        """Ends the job as `Job.close` does."""
+        if self.job._is_done is None:  # the thread that closes the job does not see this task's exception
+            self.job._is_done = _program.ends_well(sys.exception())
+        await self._awaited(self.job.close)()
 
     async def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
         """Waits for groups as `Job.batch` does, with the same `groups` and `timeout`."""

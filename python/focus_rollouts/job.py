@@ -10,6 +10,7 @@ import functools
 import json
 import operator
 import os
+import sys
 import threading
 import time
 import uuid
@@ -23,7 +24,7 @@ from . import _across, _caller, _guesses, _program, _tasks, _warnings, _wire
 from ._caches import cache_warning
 from ._folders import new_folder
 from ._keys import JobKeys, Keys
-from ._pictures import File, has_hash
+from ._pictures import File, fetch_picture
 from ._wire import JobError
 from .batch import Batch
 from .evaluation import Evaluation
@@ -71,6 +72,8 @@ class Job:
     pid: The id of the job's process. It is None after `connect`.
     """
 
+    _is_done: bool | None = None  # Whether the training is done. None until a caller has said so.
+
     def __init__(
         self,
         path: Path | Mapping[str, Any] | Keys | None = None,
@@ -98,6 +101,7 @@ class Job:
         out = out or made
         place = (os.path.realpath(out),) if out else (os.getcwd(), self._keys.file, *self._keys.settings, *args)
         if earlier := _started.get(place):  # a cell of a notebook runs again
+            earlier._is_done = False
             earlier.close()
         flags = {
             "out": os.fspath(out or ""),
@@ -209,14 +213,19 @@ class Job:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, _kind: object = None, error: BaseException | None = None, *_: object) -> None:
+        self._is_done = _program.ends_well(error)
         self.close()
 
     def close(self) -> None:
-        """Ends the job, if this object has started it. Unfinished groups are not written."""
-        if self.pid:
-            self._end()
-        elif self._link:  # the program has not started
+        """Ends the job, if this object has started it. Unfinished groups are not written.
+
+        Its workers end too. They wait for a restart instead if an exception is on its way, if the job got a signal, or if you never close it.
+        """
+        done = _program.ends_well(sys.exception()) if self._is_done is None else self._is_done
+        if self.pid and (pending := self._end.detach()):
+            _program.end(*pending[2], done=done)
+        elif not self.pid and self._link:  # the program has not started
             self._link.close()
 
     def describe(self) -> dict[str, Any]:
@@ -430,7 +439,7 @@ class Job:
     def _picture(self, sha256: str) -> File:
         if self._run:  # the folder is still there after the job has ended
             return self._run._picture(sha256)
-        return File(functools.cache(functools.partial(_fetch_picture, self.url, self.key, sha256)))
+        return File(functools.cache(functools.partial(fetch_picture, self.url, self.key, sha256)))
 
     def _json(self, route: str, body: object = None) -> dict[str, Any]:
         return dict(json.loads(self._request(route, body, None).to_pybytes()))
@@ -480,13 +489,6 @@ class Job:
             if self._link and (oldest := self._link.oldest_call()):
                 error.args = (f"{error}. {oldest}",)
             raise
-
-
-def _fetch_picture(url: str, key: str, sha256: str) -> bytes:
-    content: bytes = _wire.request(url, key, f"GET /v1/pictures/{sha256}").to_pybytes()
-    if not has_hash(content, sha256):
-        raise JobError(f"image {sha256} of the job at {url} is damaged: its bytes have another SHA-256")
-    return content
 
 
 def _assignments(settings: Settings) -> list[str]:

@@ -1,11 +1,13 @@
 """`Job` with workers, which have only what the owner sends them."""
 
 import contextlib
+import json
 import os
 import pathlib
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import unittest
 import unittest.mock
@@ -29,6 +31,46 @@ def score(response, answer):
     "api_key.txt": "only the owner has this",
 }
 
+TRAINER = """
+import asyncio, contextlib, os, signal, sys
+from focus_rollouts import AsyncJob, Job, JobError
+
+def start():
+    return Job(env="calculator", tasks={"count": 1000}, policy="tinylm", search={"size": 2}, agent={"max_steps": 1, "max_tokens": 4}, listen=sys.argv[1], out=sys.argv[2])
+
+async def in_loop():
+    async with AsyncJob(start()) as job:
+        await job.batch(1)
+        raise MemoryError
+
+async def closed_in_loop():
+    job = AsyncJob(start())
+    try:
+        await job.batch(1)
+        raise MemoryError
+    finally:
+        await job.close()
+"""
+# Each of these trainers gets a batch and ends with a code, but is not done.
+FAILURES = {
+    "an exception": "with start() as job: job.batch(1); raise MemoryError",
+    "an exit with a code": "with start() as job: job.batch(1); sys.exit(1)",
+    "an exception without a block": "job = start(); job.batch(1); raise MemoryError",
+    "an exit without a block": "job = start(); job.batch(1); sys.exit(1)",
+    "a close on the way out, as in the plug-ins": "with contextlib.closing(start()) as job: job.batch(1); raise MemoryError",
+    "an exception in a coroutine": "asyncio.run(in_loop())",
+    "a close in a coroutine": "asyncio.run(closed_in_loop())",
+    "a pre-emption": """
+with start() as job:
+    job.batch(1)
+    os.kill(job.pid, signal.SIGTERM)
+    with contextlib.suppress(JobError):
+        while True:
+            job.batch(1)
+sys.exit(1)
+""",
+}
+
 
 class WorkersTest(unittest.TestCase):
     def setUp(self):
@@ -45,6 +87,34 @@ class WorkersTest(unittest.TestCase):
         )
         self.addCleanup(process.kill)
         return process
+
+    def test_workers_end_only_with_a_training_that_is_done(self):
+        worker = self.worker()
+
+        def train(ending):
+            command = [sys.executable, "-c", TRAINER + ending, self.address, self.dir / "run"]
+            with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as trainer:
+                while worker.poll() is None:
+                    with contextlib.suppress(subprocess.TimeoutExpired):
+                        errors = trainer.communicate(timeout=0.2)[1]
+                        return trainer.returncode, errors
+                trainer.kill()  # it would wait for ever
+                return None, "the worker has ended"
+
+        for name, ending in FAILURES.items():
+            code, errors = train(ending)
+            self.assertEqual((code, "MemoryError" in errors), (1, "MemoryError" in ending or "loop" in ending), name)
+        train("with start() as job: job.batch(1); open(job._run.path / 'done', 'x').close(); sys.exit(0)")
+        self.assertTrue((self.dir / "run/done").exists())
+        self.assertEqual(worker.wait(), 0)
+
+    def test_a_signal_is_no_success(self):
+        command = [_program.find(None), "job", runs.REPOSITORY / "examples/train/job.yaml", "--out", self.dir / "run"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
+            address = json.loads(process.stdout.readline())
+            Job.connect(address["url"], address["key"])
+            process.terminate()
+        self.assertEqual(process.returncode, 130)
 
     def test_a_training_has_the_rows_of_one_machine(self):
         def train(job):

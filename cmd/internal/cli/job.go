@@ -72,7 +72,9 @@ func jobCommand(r *job.Registry) *cobra.Command {
 package starts this command; "focus help reference/formats" describes its HTTP interface for other clients.
 
 It prints its address and its key as one line of JSON. The key comes from ` + jobKeyVariable + `, or is random.
-If the output folder has a run of this job, it is continued.`,
+If the output folder has a run of this job, it is continued.
+
+DELETE /v1/job ends the job and its workers. After a signal, the workers wait for a restart.`,
 		Example: "  focus job quickstart/job.yaml --out runs/a --max-staleness 1",
 		Args:    exactly(1, "one job file, for example: focus job quickstart/job.yaml"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -137,8 +139,9 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 	}
 	o.exposed = !listener.Addr().(*net.TCPAddr).IP.IsLoopback()
 	orphaned := func() bool { return o.parent != 0 && os.Getppid() != o.parent }
-	var keepWorkers atomic.Bool
-	o.cluster.Returns = func() bool { return keepWorkers.Load() || orphaned() } // a trainer that was killed is started again
+	// Only the trainer knows that the training is done. After a signal or the trainer's death, it is started again.
+	var done, keepWorkers atomic.Bool
+	o.cluster.Returns = func() bool { return !done.Load() || keepWorkers.Load() }
 	o.owner = newOwner(c, o.cluster)
 	if o.owner == nil {
 		o.rollouts = program.NewRolloutQueue()
@@ -146,9 +149,16 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 	api := jobapi.Server{Session: training.New(o.Config), Rollouts: o.rollouts, Key: cmp.Or(secret.Getenv(jobKeyVariable), rand.Text())}
 	needed, release := context.WithCancel(c.Context())
 	defer release()
-	api.Close = func() {
+	quit := func() {
 		release()
 		end()
+	}
+	api.Close = func() {
+		// A trainer that is pre-empted closes its job too, but the signal comes first.
+		if ctx.Err() == nil {
+			done.Store(true)
+		}
+		quit()
 	}
 	api.KeepWorkers = func() { keepWorkers.Store(true) }
 	api.Evaluate = func(ctx context.Context, p policy.Policy, e jobapi.Evaluation) (any, error) {
@@ -168,7 +178,7 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 	var helpers sync.WaitGroup
 	helpers.Go(func() {
 		_ = server.Serve(listener)
-		api.Close()
+		quit()
 	})
 	playing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	helpers.Go(func() {
@@ -196,6 +206,10 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 	helpers.Wait()
 	if err != nil {
 		return outcome(ctx, o.Out, job.Summary{}, err)
+	}
+	// Without a parent, a scheduler reads the exit code, and must not take a signal for the end of the training.
+	if o.parent == 0 && !done.Load() && c.Context().Err() == nil {
+		return &exit{ExitInterrupt, nil}
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ from typing import Any
 
 from .. import _caller, _warnings
 from .._keys import Keys
-from .._wire import JobError
 from ..batch import Batch
 from ..credit import CreditWarning
 from ..job import Job, Path, _assignments
@@ -245,9 +244,7 @@ class Player:
     def _make_way(self, name: str) -> None:
         """Closes a job, and keeps its workers connected for the job that replaces it."""
         job = self._running.pop(name).job
-        if self._workers:
-            with contextlib.suppress(JobError):  # a job that has ended keeps its workers anyway
-                job._json("POST /v1/workers/keep")
+        job._is_done = False
         job.close()
 
     def _start(

@@ -178,7 +178,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
     def _training(self, trainer: PPOTrainer) -> Iterator[None]:
         """Lasts as long as verl's `fit`. Under an asynchronous trainer, the job plays all that time."""
         if trainer.trainer_mode == "sync":
-            yield
+            # Workers end only with a job that is closed.
+            with contextlib.closing(self._player) if self._player.file.has_workers else contextlib.nullcontext():
+                yield
             return
         stream = Stream(self._player, functools.partial(self._keys, "train"), reads_logprobs=self._reads_logprobs)
         self._asynchronous = Asynchronous(trainer, stream)

@@ -46,7 +46,7 @@ type Server struct {
 	Key string
 	// Evaluate plays held-out tasks with a policy, and returns a report.
 	Evaluate func(context.Context, policy.Policy, Evaluation) (any, error)
-	// Close ends the job and its process.
+	// Close ends the job and its process, because the training is done.
 	Close func()
 	// KeepWorkers lets the workers wait for another job after the end of this one.
 	KeepWorkers func()
