@@ -75,7 +75,7 @@ type KeyGuess struct {
 
 // advised adds the advice of [Document.Advise] to a problem.
 func (d *Document) advised(err error) error {
-	p, ok := err.(Problem)
+	p, ok := asProblem(err)
 	unknown := strings.HasPrefix(p.Text, unknownKey)
 	wrongForm := strings.Contains(p.Text, " is not a mapping") || strings.HasSuffix(p.Text, quoteIt)
 	if !ok || d.Advise == nil || !unknown && !wrongForm {

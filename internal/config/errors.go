@@ -27,20 +27,45 @@ func (p Problem) Error() string {
 	return b.String()
 }
 
+// placed is a problem that [Section.Under] has made from an error.
+type placed struct {
+	Problem
+	found error
+}
+
+func (p placed) Unwrap() error { return p.Problem }
+
+// asProblem returns the problem that err itself is.
+func asProblem(err error) (Problem, bool) {
+	if p, ok := err.(placed); ok {
+		return p.Problem, true
+	}
+	p, ok := err.(Problem)
+	return p, ok
+}
+
+// Found returns the first error that [Section.Under] has turned into a [Problem], or else err itself.
+func Found(err error) error {
+	if p, ok := errors.AsType[placed](err); ok {
+		return p.found
+	}
+	return err
+}
+
 // Under adds the key of a section to an error that was found after decoding: in the section env,
 // "max_ops: 13 is more than 12" becomes "env.max_ops: 13 is more than 12".
 func (s Section) Under(err error) error {
 	var out []error
 	for _, e := range flatten(err) {
 		if p, ok := errors.AsType[Problem](e); ok {
-			out = append(out, p)
+			out = append(out, placed{p, Found(e)})
 			continue
 		}
 		text, at := e.Error(), s.path
 		if key, rest, ok := strings.Cut(text, ": "); ok && isKey(key) && !s.isCode(key) {
 			at, text = join(s.path, key), rest
 		}
-		out = append(out, Problem{Path: at, Line: s.line(), Text: text})
+		out = append(out, placed{Problem{Path: at, Line: s.line(), Text: text}, e})
 	}
 	return errors.Join(out...)
 }

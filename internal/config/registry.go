@@ -257,7 +257,7 @@ func (r *Registry[D, T]) instead(text string) string {
 func (r *Registry[D, T]) owned(s Section, err error) error {
 	var out []error
 	for _, e := range flatten(err) {
-		p, ok := e.(Problem)
+		p, ok := asProblem(e)
 		if ok && strings.HasPrefix(p.Text, unknownKey) {
 			p.Text = r.unknownKeyText(s, p)
 			e = p

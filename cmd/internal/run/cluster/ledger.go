@@ -46,6 +46,8 @@ type member struct {
 	part float64
 	// missedPause says that it may have sampled with new weights under the old version, so its groups do not count.
 	missedPause bool
+	// wasUp says that it has opened the job.
+	wasUp bool
 }
 
 func (m *member) live() bool { return m.State == stateJoining || m.State == stateUp }
@@ -75,6 +77,10 @@ func (l *ledger) join(h hello, now time.Time) *member {
 	m := &member{status: status{State: stateJoining}, worker: &rundir.Worker{Name: h.Name}, lastReport: now}
 	if before := l.newest[h.Name]; before != nil {
 		m.worker = before.worker
+		// A worker that waits for a server joins again and again, and those members have nothing to count.
+		if before.State == stateLeft && !before.wasUp {
+			delete(l.members, before.Member)
+		}
 	}
 	l.members[h.Member] = m
 	l.newest[h.Name] = m
@@ -104,6 +110,7 @@ func (l *ledger) update(m *member, s status, now time.Time) {
 	wasLost := m.State == stateLost
 	m.status = s
 	m.lastReport = now
+	m.wasUp = m.wasUp || s.State == stateUp
 	if m.live() && !wasLost {
 		return
 	}

@@ -35,6 +35,10 @@ type session struct {
 	id, dir  string
 	pictures *picture.Store
 	end      context.CancelCauseFunc
+	// waited is how long an outage has kept the worker from opening the job before this session.
+	waited time.Duration
+	// metOutage says that an outage has kept it from that in this session too.
+	metOutage bool
 	// repliesUnreliable says that its log of replies cannot be trusted.
 	repliesUnreliable atomic.Bool
 	// workers is [share].Workers.
@@ -67,7 +71,7 @@ func (s *session) run(parent context.Context) error {
 	reporter.Go(func() { s.reportAll(ctx) })
 	j, err := s.open(ctx)
 	if err != nil {
-		s.end(UnfitError{err})
+		s.end(s.afterFailedOpen(err))
 	} else {
 		s.end(cmp.Or(s.play(ctx, j), errOver))
 	}

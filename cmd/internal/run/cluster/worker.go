@@ -116,18 +116,26 @@ func (w *worker) work(ctx context.Context) error {
 	if err := signalOrders.Notify(ctx, w.queue, w.news.ring); err != nil {
 		return err
 	}
+	var outage outageWait
 	for {
 		s, err := w.join(ctx)
 		if err != nil {
 			return err
 		}
+		began := time.Now()
+		s.waited = outage.waited
 		if s.welcome.Queue != "" {
 			w.playAhead(ctx, s)
-			continue
+		} else {
+			w.joined = s.welcome.Run
+			if err := s.run(ctx); err != nil {
+				return err
+			}
 		}
-		w.joined = s.welcome.Run
-		if err := s.run(ctx); err != nil {
-			return err
+		if s.metOutage {
+			outage.pause(ctx, began)
+		} else {
+			outage = outageWait{}
 		}
 	}
 }

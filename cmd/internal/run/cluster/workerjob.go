@@ -30,6 +30,9 @@ func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, 
 	}
 	ctx = p.Hiding(ctx)
 	l, err := p.Open(ctx)
+	if err != nil && isOutage(err) {
+		return nil, outageAtOpen{err, p.Config.Run.OutageWait}
+	}
 	if err != nil {
 		return nil, err
 	}
