@@ -227,14 +227,25 @@ func (r *Run) have(p Pair) bool {
 	return true
 }
 
-// Indexes returns the index of each pair of the run.
+// Parts iterates over the index of each pair of the run, and holds one at a time. It stops after an error.
+func (r *Run) Parts() iter.Seq2[*Part, error] {
+	return func(yield func(*Part, error) bool) {
+		for _, pair := range r.Manifest.Pairs() {
+			p, err := r.Index(pair)
+			if errors.Is(err, ErrDeleted) {
+				continue
+			}
+			if !yield(p, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// Indexes returns all of [Run.Parts] at once. That takes some hundred bytes for each rollout.
 func (r *Run) Indexes() ([]*Part, error) {
 	var out []*Part
-	for _, pair := range r.Manifest.Pairs() {
-		p, err := r.Index(pair)
-		if errors.Is(err, ErrDeleted) {
-			continue
-		}
+	for p, err := range r.Parts() {
 		if err != nil {
 			return nil, err
 		}

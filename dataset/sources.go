@@ -22,30 +22,34 @@ type SourceLine struct {
 	Successes  int     `json:"successes"`
 }
 
-// sourcesOf returns the statistics of each source of a mixture, sorted by name, or nil if the run is no mixture.
-func sourcesOf(parts []*Part) []SourceLine {
-	lines := map[string]*SourceLine{}
-	for _, p := range parts {
-		for _, t := range p.Trees {
-			if t.Source == "" {
-				continue
-			}
-			l := cmp.Or(lines[t.Source], &SourceLine{Name: t.Source})
-			l.Groups++
-			l.NoSpread += oneIf(t.ZeroSpread)
-			lines[t.Source] = l
+// sourceLines has the statistics of each source of a mixture, by its name.
+type sourceLines map[string]*SourceLine
+
+func (lines sourceLines) add(p *Part) {
+	for _, t := range p.Trees {
+		if t.Source == "" {
+			continue
 		}
-		for i := range p.Rollouts {
-			e := &p.Rollouts[i]
-			if l := lines[p.Trees[e.Tree].Source]; l != nil && !e.Probe {
-				l.add(e)
-			}
+		l := cmp.Or(lines[t.Source], &SourceLine{Name: t.Source})
+		l.Groups++
+		l.NoSpread += oneIf(t.ZeroSpread)
+		lines[t.Source] = l
+	}
+	for i := range p.Rollouts {
+		e := &p.Rollouts[i]
+		if l := lines[p.Trees[e.Tree].Source]; l != nil && !e.Probe {
+			l.add(e)
 		}
 	}
+}
+
+// sorted returns the lines in the order of their names, or nil if the run is no mixture.
+func (lines sourceLines) sorted() []SourceLine {
 	var out []SourceLine
 	for _, l := range lines {
-		l.MeanReward /= float64(max(1, l.Scored))
-		out = append(out, *l)
+		line := *l
+		line.MeanReward /= float64(max(1, l.Scored))
+		out = append(out, line)
 	}
 	slices.SortFunc(out, func(a, b SourceLine) int { return cmp.Compare(a.Name, b.Name) })
 	return out

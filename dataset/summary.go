@@ -98,70 +98,14 @@ func (r *Run) Summary(q Query, limit int) (Summary, error) {
 	if err != nil {
 		return Summary{}, fmt.Errorf("summarise run: %w", err)
 	}
-	parts, err := r.Indexes()
+	out, err := SummarizeParts(r.Parts(), q, limit)
 	if err != nil {
 		return Summary{}, fmt.Errorf("summarise run: %w", err)
 	}
-	out := Summarize(parts, q, limit)
 	out.RunID, out.Model, out.State = r.Manifest.RunID, md.Model, r.Manifest.State
 	out.Finished = r.Manifest.Finished
 	out.takeJobCounts(r.Manifest)
 	return out, nil
-}
-
-// Summarize counts the rollouts of some parts of a run.
-func Summarize(parts []*Part, q Query, limit int) Summary {
-	out := Summary{Stops: map[rollout.StopReason]int{}, Failures: map[string]int{}, Sources: sourcesOf(parts)}
-	out.SolvedAbove = Metadata{}.SolvedAbove()
-	if len(parts) > 0 {
-		out.SolvedAbove = parts[0].solvedAbove()
-	}
-	rewards, turns, rows := 0.0, 0, 0
-	seen := map[[2]string]bool{}
-	for _, p := range parts {
-		out.Tasks += len(p.Trees)
-		out.countLeftOut(p)
-		out.countMistakes(p)
-		for _, t := range p.Trees {
-			out.SampledTokens, out.ToolCalls, out.Folds = out.SampledTokens+t.Tokens, out.ToolCalls+t.ToolCalls, out.Folds+t.Folds
-			task := [2]string{t.Source, string(t.Task)}
-			out.Repeats, seen[task] = out.Repeats+oneIf(seen[task] && t.Task != ""), true
-			if t.ZeroSpread {
-				out.NoSpread++
-			}
-		}
-		for i := range p.Rollouts {
-			e := &p.Rollouts[i]
-			out.countErrors(p, e)
-			if e.Probe {
-				out.Probes++
-				continue
-			}
-			out.Rollouts++
-			out.Truncated += oneIf(e.Truncated)
-			out.Stops[e.Stop]++
-			if e.ID != "" {
-				rows, turns = rows+1, turns+int(e.Turns)
-			}
-			if e.measures() {
-				out.Scored, out.Positive, rewards = out.Scored+1, out.Positive+oneIf(e.Positive()), rewards+e.Reward
-				out.Successes += oneIf(e.Success())
-			}
-			if e.ID == "" && len(q.terms) == 0 || !q.Match(p, e) {
-				continue
-			}
-			if out.Matching++; limit == 0 || len(out.First) < limit {
-				out.First = append(out.First, e.line(p))
-			}
-		}
-	}
-	if out.Scored > 0 {
-		out.MeanReward = rewards / float64(out.Scored)
-	}
-	if rows > 0 {
-		out.MeanTurns = float64(turns) / float64(rows)
-	}
-	return out
 }
 
 // Positive reports whether the reward is above 0.
@@ -180,7 +124,7 @@ func (e *Entry) line(p *Part) RolloutLine {
 		l.Failure = e.ErrorExcerpts()[0].Headline()
 	}
 	if e.Scored {
-		l.Reward = &e.Reward
+		l.Reward = new(e.Reward) // a pointer into the part would keep all of it in memory
 	}
 	return l
 }

@@ -86,37 +86,49 @@ type NodeView struct {
 // Tree returns the tree of the task with this id, or the tree whose id begins
 // with name.
 func (r *Run) Tree(name string) (*TreeView, error) {
-	var byTask, byID []foundTree
-	parts, err := r.Indexes()
-	if err != nil {
-		return nil, fmt.Errorf("find tree %s: %w", name, err)
-	}
-	for _, p := range parts {
+	var byTask, byID foundTrees
+	for p, err := range r.Parts() {
+		if err != nil {
+			return nil, fmt.Errorf("find tree %s: %w", name, err)
+		}
 		for i, t := range p.Trees {
 			switch {
 			case name == "":
 			case string(t.Task) == name, taskName(t.Source, t.Task) == name:
-				byTask = append(byTask, foundTree{p, i})
+				byTask.add(p, i)
 			case strings.HasPrefix(string(t.ID), name):
-				byID = append(byID, foundTree{p, i})
+				byID.add(p, i)
 			}
 		}
 	}
 	found := byTask
-	if len(found) == 0 {
+	if found.count == 0 {
 		found = byID
 	}
-	switch len(found) {
+	switch found.count {
 	case 0:
 		return nil, fmt.Errorf("find tree %s in %s: %w; give the id of a task, or the beginning of a tree_id", name, r.Dir, ErrNoTree)
 	case 1:
-		view, _, err := r.TreeAt(found[0].part, found[0].tree)
+		view, _, err := r.TreeAt(found.first[0].part, found.first[0].tree)
 		return view, err
 	}
-	if len(byTask) > 0 {
-		return nil, fmt.Errorf("find tree %s in %s: the task has %d trees, such as %s and %s; give a tree_id", name, r.Dir, len(found), found[0].id(), found[1].id())
+	if byTask.count > 0 {
+		return nil, fmt.Errorf("find tree %s in %s: the task has %d trees, such as %s and %s; give a tree_id", name, r.Dir, found.count, found.first[0].id(), found.first[1].id())
 	}
-	return nil, fmt.Errorf("find tree %s in %s: both %s and %s match; give more of the tree_id", name, r.Dir, found[0].id(), found[1].id())
+	return nil, fmt.Errorf("find tree %s in %s: both %s and %s match; give more of the tree_id", name, r.Dir, found.first[0].id(), found.first[1].id())
+}
+
+// foundTrees counts trees. It keeps only the two that an error names, because each holds its part in memory.
+type foundTrees struct {
+	first [2]foundTree
+	count int
+}
+
+func (f *foundTrees) add(p *Part, tree int) {
+	if f.count < len(f.first) {
+		f.first[f.count] = foundTree{p, tree}
+	}
+	f.count++
 }
 
 type foundTree struct {

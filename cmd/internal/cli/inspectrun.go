@@ -88,24 +88,21 @@ func inspectTasks(c *cobra.Command, run *dataset.Run, q dataset.Query, l listing
 	if err := checkAbove(l.above); err != nil {
 		return err
 	}
-	parts, err := run.Indexes()
-	if err != nil {
-		return refused(err)
-	}
 	md, err := run.Metadata()
 	if err != nil {
 		return refused(err)
 	}
-	sum := dataset.Summarize(parts, q, 1)
 	if !c.Flags().Changed("above") {
-		l.above = sum.SolvedAbove
+		l.above = md.SolvedAbove()
 	}
-	tasks := dataset.Tasks(parts, q)
 	// In JSON, `positive` counts the rewards above 0 unless the flag is given.
-	if !asJSON || c.Flags().Changed("above") {
-		for i, t := range tasks {
-			tasks[i] = t.Above(l.above)
-		}
+	positiveAbove := l.above
+	if asJSON && !c.Flags().Changed("above") {
+		positiveAbove = 0
+	}
+	tasks, sum, err := tasksOf(run, q, positiveAbove)
+	if err != nil {
+		return refused(err)
 	}
 	if asJSON {
 		err = printJSON(c.OutOrStdout(), tasks)
@@ -116,6 +113,30 @@ func inspectTasks(c *cobra.Command, run *dataset.Run, q dataset.Query, l listing
 		return &exit{ExitBroke, err}
 	}
 	return nil
+}
+
+// tasksOf returns the tasks that q selects, and the summary of the run. It reads each shard once.
+func tasksOf(run *dataset.Run, q dataset.Query, above float64) ([]dataset.TaskLine, dataset.Summary, error) {
+	var tasks []dataset.TaskLine
+	collect := func(p *dataset.Part) {
+		for _, t := range dataset.Tasks([]*dataset.Part{p}, q) {
+			t = t.Above(above)
+			t.Part, t.Members = nil, nil // they would keep each rollout in memory
+			tasks = append(tasks, t)
+		}
+	}
+	parts := func(yield func(*dataset.Part, error) bool) {
+		for p, err := range run.Parts() {
+			if err == nil {
+				collect(p)
+			}
+			if !yield(p, err) {
+				return
+			}
+		}
+	}
+	sum, err := dataset.SummarizeParts(parts, q, 1)
+	return tasks, sum, err
 }
 
 // remarksOnTasks returns the lines that say what the table of tasks does not show.

@@ -45,14 +45,14 @@ func (c *Chosen) conversations() iter.Seq2[example, error] {
 				yield(example{}, err)
 				return
 			}
-			isTaken = isTaken || c.taken[sideOf(place, s)]
-			if c.taken[sideOf(place, s)] && !s.Unused() {
+			isTaken = isTaken || c.taken.has(sideOf(place, s))
+			if c.taken.has(sideOf(place, s)) && !s.Unused() {
 				rows = append(rows, s)
 			}
 			if !s.IsLastRow {
 				continue
 			}
-			if c.beginsTree[place] {
+			if c.beginsTree.has(side{place: place}) {
 				clear(written)
 			}
 			all, err := c.examplesOf(rows, written)
