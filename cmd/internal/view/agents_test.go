@@ -11,7 +11,7 @@ import (
 
 func TestAgentsAreSideBySide(t *testing.T) {
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 2, Size: 2, Agents: []string{"<b>one", "two"}})}})
-	rollouts := whole(t, s, 0).Parts[0].Rollouts
+	rollouts := whole(t, s, 0).Parts[0].whole().Rollouts
 	failed, solved := string(rollouts[3].ID), string(rollouts[2].ID)
 
 	status, page := get(t, s, "/aaaa/rollout/"+failed)

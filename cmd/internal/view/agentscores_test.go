@@ -22,7 +22,7 @@ func TestThePageShowsTheScoreOfEachAgent(t *testing.T) {
 		end.Agents = map[string]dataset.AgentCredit{}
 	}
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 1, Size: 1, Agents: []string{"<o>"}, Edit: scoreAgents})}})
-	entry := whole(t, s, 0).Parts[0].Rollouts[0]
+	entry := whole(t, s, 0).Parts[0].whole().Rollouts[0]
 	assert.Equal(t, 0.5, entry.Reward)
 
 	status, page := get(t, s, "/aaaa/rollout/"+string(entry.ID))

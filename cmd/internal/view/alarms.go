@@ -81,7 +81,7 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	}
 	mistakes := 0
 	for _, p := range s.Parts {
-		for _, m := range p.Mistakes {
+		for _, m := range p.head.Mistakes {
 			mistakes += m.Turns
 		}
 	}
@@ -134,13 +134,13 @@ func sinceLast(history []rundir.Progress) float64 {
 // flat counts the tasks whose rollouts all have the same reward: those without a success, and the others.
 func (s *snapshot) flat() (never, always int) {
 	for _, p := range s.Parts {
-		solved := make([]bool, len(p.Trees))
-		for i := range p.Rollouts {
-			if e := &p.Rollouts[i]; e.Success() && !e.Probe {
+		solved := make([]bool, len(p.head.Trees))
+		for _, e := range p.entries() {
+			if e.Success() && !e.Probe {
 				solved[e.Tree] = true
 			}
 		}
-		for i, t := range p.Trees {
+		for i, t := range p.head.Trees {
 			switch {
 			case !t.ZeroSpread:
 			case solved[i]:
@@ -157,7 +157,7 @@ func (s *snapshot) flat() (never, always int) {
 func (s *snapshot) servers() (slow, fast string, times float64) {
 	all := map[string]dataset.ServerTime{}
 	for _, p := range s.Parts {
-		for name, t := range p.Servers {
+		for name, t := range p.head.Servers {
 			all[name] = dataset.ServerTime{Tokens: all[name].Tokens + t.Tokens, Micros: all[name].Micros + t.Micros}
 		}
 	}

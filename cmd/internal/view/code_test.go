@@ -62,7 +62,7 @@ func TestTheMiddleOfLongCodeCanBeLoaded(t *testing.T) {
 		ID: "0123456789", Tasks: 1, Size: 1, Arguments: string(arguments),
 		Text: func(int, int) [4]string { return [4]string{"a", "b", "c", "```\n" + long[25_000:] + "\n```"} },
 	})}})
-	id := whole(t, s, 0).Parts[0].Rollouts[0].ID
+	id := whole(t, s, 0).Parts[0].whole().Rollouts[0].ID
 	_, page := get(t, s, "/01234567/rollout/"+string(id))
 	links := regexp.MustCompile(`class="more" href="\.\./([^"]*)"`).FindAllStringSubmatch(page, -1)
 	require.Len(t, links, 2)
@@ -90,7 +90,7 @@ func TestALongCommonBeginningOfPromptsIsLeftOut(t *testing.T) {
 				Edit: func(_ int, tree *dataset.Tree) { tree.Task.ID = "0123456789abcdef" },
 			})}})
 			run := whole(t, s, 0)
-			require.Equal(t, taskLabel{Text: c.want}, run.Label(&run.Parts[0].Trees[1]))
+			require.Equal(t, taskLabel{Text: c.want}, run.Label(&run.Parts[0].whole().Trees[1]))
 		})
 	}
 }

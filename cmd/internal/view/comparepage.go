@@ -41,21 +41,23 @@ func comparedOf(t target) compared {
 	if t.selection() == "" {
 		return compared{t, t.facts().sum}
 	}
-	return compared{t, summaryOf(dataset.Tasks(t.Parts, t.query()), t.facts().sum.SolvedAbove)}
+	return compared{t, summaryOf(t.Parts, t.query(), t.facts().sum.SolvedAbove)}
 }
 
-// summaryOf returns the numbers that the page shows for some groups of a run. A success has a reward above `above`.
-func summaryOf(groups []dataset.TaskLine, above float64) dataset.Summary {
+// summaryOf returns the numbers that the page shows for the groups that q selects. A success has a reward above `above`.
+func summaryOf(parts []*packed, q dataset.Query, above float64) dataset.Summary {
 	sum := dataset.Summary{SolvedAbove: above}
 	var reward, turns float64
-	for _, g := range groups {
-		sum.Rollouts += g.Rollouts
-		sum.Scored += g.Scored
-		sum.Successes += g.Above(above).Positive
-		sum.SampledTokens += g.SampledTokens
-		turns += g.MeanTurns * float64(g.Rollouts)
-		if g.Mean != nil {
-			reward += *g.Mean * float64(g.Scored)
+	for _, p := range parts {
+		for _, g := range p.tasks(q) {
+			sum.Rollouts += g.Rollouts
+			sum.Scored += g.Scored
+			sum.Successes += g.Above(above).Positive
+			sum.SampledTokens += g.SampledTokens
+			turns += g.MeanTurns * float64(g.Rollouts)
+			if g.Mean != nil {
+				reward += *g.Mean * float64(g.Scored)
+			}
 		}
 	}
 	sum.MeanReward = reward / float64(max(1, sum.Scored))

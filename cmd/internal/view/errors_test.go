@@ -17,7 +17,7 @@ func TestAnErrorOfTheEnvironmentIsShownAsText(t *testing.T) {
 		*end = rollout.Transition{Action: end.Action, Done: true, Stop: rollout.StopEnvDone, Failure: failure, Broke: true, Outcome: new(0.0)}
 	}})
 	s := serve(t, Config{Runs: []string{dir}})
-	id := whole(t, s, 0).Parts[0].Rollouts[0].ID
+	id := whole(t, s, 0).Parts[0].whole().Rollouts[0].ID
 	_, page := get(t, s, "/01234567/")
 	assert.Regexp(t, `broke in 1 rollout.*env_raised: KeyError: &lt;jam&gt;.*is%3Aerror`, page)
 	_, page = get(t, s, "/01234567/?show=rollouts&q=is:error")

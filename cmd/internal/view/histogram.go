@@ -2,10 +2,8 @@ package view
 
 import (
 	"fmt"
-	"math"
+	"iter"
 	"slices"
-
-	"focus/dataset"
 )
 
 // bar is one bar of the histogram of tasks.
@@ -18,20 +16,22 @@ type bar struct {
 }
 
 // bars counts the tasks by their mean reward: one bar for each end of the range, and eight between them.
-func bars(tasks []dataset.TaskLine) []bar {
-	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t dataset.TaskLine) bool { return t.Mean == nil })
-	low, high := math.Inf(1), math.Inf(-1)
-	for _, t := range tasks {
-		low, high = min(low, *t.Mean), max(high, *t.Mean)
+func bars(tasks iter.Seq[group]) []bar {
+	var means []float64
+	for t := range tasks {
+		if t.Mean != nil {
+			means = append(means, *t.Mean)
+		}
 	}
-	if len(tasks) == 0 {
+	if len(means) == 0 {
 		return nil
 	}
+	low, high := slices.Min(means), slices.Max(means)
 	if low >= 0 && high <= 1 {
 		low, high = 0, 1
 	}
 	if low == high {
-		return []bar{{label(low), label(low), len(tasks), 100, 0, "mean:" + exact(low)}}
+		return []bar{{label(low), label(low), len(means), 100, 0, "mean:" + exact(low)}}
 	}
 	const inner = 8
 	out := make([]bar, inner+2)
@@ -46,9 +46,9 @@ func bars(tasks []dataset.TaskLine) []bar {
 		out[i+1] = bar{From: label(edge(i)), To: label(edge(i + 1)), Query: "mean:" + from + exact(edge(i)) + " mean:" + to + exact(edge(i+1))}
 	}
 	most := 1
-	for _, t := range tasks {
+	for _, m := range means {
 		at := 0
-		switch m := *t.Mean; {
+		switch {
 		case m == high:
 			at = inner + 1
 		case m > low:

@@ -116,10 +116,9 @@ func neededWordsOf(mine []*dataset.Sample, successes [][]*dataset.Sample, tok To
 }
 
 // rowsOfSuccesses returns the rows of each successful rollout of a tree. rows has all rows of that tree.
-func rowsOfSuccesses(part *dataset.Part, rows []*dataset.Sample) (successes [][]*dataset.Sample) {
+func rowsOfSuccesses(part *packed, rows []*dataset.Sample) (successes [][]*dataset.Sample) {
 	byID := rowsByRollout(rows)
-	for i := range part.Rollouts {
-		e := &part.Rollouts[i]
+	for _, e := range part.entries() {
 		if own := byID[e.ID]; own != nil && e.Success() {
 			successes = append(successes, own)
 		}

@@ -57,7 +57,7 @@ func marksIn(page string) (folds []string) {
 // pagesOf returns the pages of the success and of the failure, each without the other beside it.
 func pagesOf(t *testing.T, s *Server) (success, failure string) {
 	t.Helper()
-	rollouts := whole(t, s, 0).Parts[0].Rollouts
+	rollouts := whole(t, s, 0).Parts[0].whole().Rollouts
 	_, success = get(t, s, "/aaaa/rollout/"+string(rollouts[0].ID))
 	_, failure = get(t, s, "/aaaa/rollout/"+string(rollouts[1].ID)+"?with=none")
 	return success, failure
@@ -134,7 +134,7 @@ func BenchmarkThePageOfAHundredFolds(b *testing.B) {
 		return viewtest.Fold{Reply: "Next.", Result: strings.Repeat(fmt.Sprint("word", i, " and text "), 200), Notes: fmt.Sprint("word", i+member)}
 	}).Write(dir))
 	s := serve(b, Config{Runs: []string{dir}})
-	path := "/aaaa/rollout/" + string(whole(b, s, 0).Parts[0].Rollouts[1].ID)
+	path := "/aaaa/rollout/" + string(whole(b, s, 0).Parts[0].whole().Rollouts[1].ID)
 	for b.Loop() {
 		get(b, s, path)
 	}

@@ -17,7 +17,7 @@ func TestNotesAreThoseOfTheEpisode(t *testing.T) {
 	r := viewtest.ManyFolds(len(folds), func(_, i int) viewtest.Fold { return folds[i-1] })
 	s, path, _ := failedRollout(t, r)
 	run := whole(t, s, 0)
-	rows, err := run.Rows(run.Parts[0], 1)
+	rows, err := run.Rows(run.Parts[0].whole(), 1)
 	require.NoError(t, err)
 	want := []Note{
 		{Number: 1, Turn: 2, Text: folds[0].Notes},

@@ -40,7 +40,7 @@ func wordsOf(kind worddiff.Kind, text string) shownWords {
 }
 
 func (s *Server) notesPage(w http.ResponseWriter, a *asked, at place) {
-	rows, err := a.Rows(at.part, at.at)
+	rows, err := a.Rows(at.part.whole(), at.at)
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return

@@ -22,7 +22,7 @@ import (
 func failedRollout(t *testing.T, r viewtest.Run) (s *Server, rolloutPath, treePath string) {
 	t.Helper()
 	s = serve(t, Config{Runs: []string{made(t, r)}})
-	part := whole(t, s, 0).Parts[0]
+	part := whole(t, s, 0).Parts[0].whole()
 	return s, "/aaaa/rollout/" + string(part.Rollouts[1].ID), "/aaaa/tree/" + string(part.Trees[0].ID)
 }
 
@@ -111,7 +111,7 @@ func TestLargeColumnsOfATaskStayOffThePage(t *testing.T) {
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 1, Size: 1, Edit: func(_ int, tree *dataset.Tree) {
 		tree.Task.Truth, tree.Task.Meta = large, large
 	}})}})
-	page := smallPage(t, s, "/aaaa/rollout/"+string(whole(t, s, 0).Parts[0].Rollouts[0].ID))
+	page := smallPage(t, s, "/aaaa/rollout/"+string(whole(t, s, 0).Parts[0].whole().Rollouts[0].ID))
 	require.Contains(t, page, "3\u202f402 KB more are in the raw rows")
 }
 
@@ -120,7 +120,7 @@ func TestADeepTreeIsDrawnInParts(t *testing.T) {
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 1, Size: 1, Edit: func(_ int, tree *dataset.Tree) {
 		tree.Nodes = viewtest.Chain(tree.Task, depth)
 	}})}})
-	path := "/aaaa/tree/" + string(whole(t, s, 0).Parts[0].Trees[0].ID)
+	path := "/aaaa/tree/" + string(whole(t, s, 0).Parts[0].whole().Trees[0].ID)
 	var drawn [][2]int
 	var page string
 	for query := "?"; query != ""; query = linkIn(page, `class="below"`) {
@@ -141,7 +141,7 @@ func BenchmarkPagesOfManyFolds(b *testing.B) {
 		require.NoError(b, err)
 		b.Cleanup(s.Close)
 		slowtest.WaitUntil(b, "the run is indexed", func() bool { return s.runs[0].ready().Ready() })
-		id := s.runs[0].look().Parts[0].Rollouts[1].ID
+		id := s.runs[0].look().Parts[0].whole().Rollouts[1].ID
 		for _, show := range []string{"turns", showNotes} {
 			b.Run(fmt.Sprint(show, "/", folds), func(b *testing.B) {
 				for b.Loop() {

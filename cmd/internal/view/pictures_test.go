@@ -54,7 +54,7 @@ func TestPagesShowPictures(t *testing.T) {
 			c.run.Size = 1
 			c.run.Pictures = func(int, int) (_, _ rollout.Picture) { return asked, answered }
 			s := serve(t, Config{Runs: []string{made(t, c.run)}})
-			id := string(whole(t, s, 0).Parts[0].Rollouts[0].ID)
+			id := string(whole(t, s, 0).Parts[0].whole().Rollouts[0].ID)
 			require.Equal(t, c.rollout, picturesOn(t, s, "/0123/rollout/"+id))
 			require.Equal(t, c.edge, picturesOn(t, s, "/0123/tree/task-0?at=1"))
 			_, page := get(t, s, "/0123/rollout/"+id)
@@ -72,7 +72,7 @@ func TestRolloutsDifferAtPicturesOfOneSize(t *testing.T) {
 	})
 	s := serve(t, Config{Runs: []string{dir}})
 	run := whole(t, s, 0)
-	rows, err := run.TreeRows(run.Parts[0], 0)
+	rows, err := run.TreeRows(run.Parts[0].whole(), 0)
 	require.NoError(t, err)
 	require.Equal(t, rows[0].TokenIDs, rows[1].TokenIDs)
 	at, _ := firstDifference(rows[:1], rows[1:])

@@ -17,10 +17,10 @@ var hashID = lazyregexp.New(`^[0-9a-f]{16,}$`)
 var renewedID = lazyregexp.New(`^[0-9a-f]{16}-[0-9]+-[0-9]+$`)
 
 // preamblesOf returns, for each source, the long beginning that all its prompts share, up to the end of a word.
-func preamblesOf(parts []*dataset.Part) map[string]string {
+func preamblesOf(parts []*packed) map[string]string {
 	first, shared := map[string]string{}, map[string]int{}
 	for _, p := range parts {
-		for _, t := range p.Trees {
+		for _, t := range p.head.Trees {
 			if first[t.Source] == "" {
 				first[t.Source], shared[t.Source] = t.Prompt, len(t.Prompt)
 			}
@@ -73,10 +73,10 @@ func (s *snapshot) Label(t *dataset.TreeEntry) taskLabel {
 }
 
 // treeOf returns the tree of a line of the table of tasks.
-func treeOf(t dataset.TaskLine) *dataset.TreeEntry {
-	for i := range t.Part.Trees {
-		if t.Part.Trees[i].ID == t.Tree {
-			return &t.Part.Trees[i]
+func treeOf(t group) *dataset.TreeEntry {
+	for i := range t.part.head.Trees {
+		if t.part.head.Trees[i].ID == t.Tree {
+			return &t.part.head.Trees[i]
 		}
 	}
 	return &dataset.TreeEntry{Task: t.Task}

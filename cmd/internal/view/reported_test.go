@@ -27,7 +27,7 @@ func TestMetricsAreShownAsText(t *testing.T) {
 		require.NoError(t, step.AppendTo(dir, 0))
 	}
 	s := serve(t, Config{Runs: []string{dir}})
-	id := whole(t, s, 0).Parts[0].Rollouts[0].ID
+	id := whole(t, s, 0).Parts[0].whole().Rollouts[0].ID
 	_, page := get(t, s, "/01234567/")
 	require.Contains(t, page, "<dt>rewards/r/&lt;acc&gt;</dt><dd>0.25 <small>in 4 rollouts")
 	require.Contains(t, page, "rewards/r/&lt;acc&gt; <span>last <b>0.5<")
@@ -39,7 +39,7 @@ func TestMetricsAreShownAsText(t *testing.T) {
 func TestASmallRewardIsNoSuccess(t *testing.T) {
 	dir := made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 4, Reward: func(_, member int) float64 { return []float64{0.1, 0.5, 0, 1}[member] }})
 	s := serve(t, Config{Runs: []string{dir}})
-	id := whole(t, s, 0).Parts[0].Rollouts[0].ID
+	id := whole(t, s, 0).Parts[0].whole().Rollouts[0].ID
 	_, page := get(t, s, "/01234567/")
 	require.Regexp(t, `reward%3A%3E0.5.*<small>1 of 4</small> <small>above 0.5<`, page)
 	require.Contains(t, page, `title="reward 0.1">−<`)

@@ -68,7 +68,7 @@ func TestARolloutShowsSegmentsMasksAndAFoldInPlace(t *testing.T) {
 	s, err := New(Config{Runs: []string{dir}})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
-	part := whole(t, s, 0).Parts[0]
+	part := whole(t, s, 0).Parts[0].whole()
 	require.Equal(t, "QUESTION", part.Trees[0].Prompt)
 	_, page := get(t, s, "/0123/rollout/"+string(part.Rollouts[0].ID)+"?q=is:fold")
 	rest := page

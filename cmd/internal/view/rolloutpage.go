@@ -89,8 +89,8 @@ type sibling struct {
 func (s *snapshot) rolloutAt(id string) (place, error) {
 	found := place{at: -1}
 	for _, p := range s.Parts {
-		for i := range p.Rollouts {
-			switch full := string(p.Rollouts[i].ID); {
+		for i := range p.ids {
+			switch full := string(p.ids[i]); {
 			case full == id:
 				return place{p, i}, nil
 			case id != "" && strings.HasPrefix(full, id):
@@ -126,7 +126,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		s.notesPage(w, a, at)
 		return
 	}
-	tree, rows, err := a.TreeAt(at.part, int(at.entry().Tree))
+	tree, rows, err := a.TreeAt(at.part.whole(), int(at.entry().Tree))
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
@@ -251,9 +251,9 @@ func (p *rolloutPage) room() int {
 func besideOf(at place, rows map[rollout.RolloutID][]*dataset.Sample, with string) place {
 	var best place
 	most := -1
-	for i := range at.part.Rollouts {
-		e := &at.part.Rollouts[i]
-		if e.Tree != at.entry().Tree || i == at.at || e.ID == "" {
+	own := at.entry()
+	for i, e := range at.part.entries() {
+		if e.Tree != own.Tree || i == at.at || e.ID == "" {
 			continue
 		}
 		if with != "" {
@@ -262,10 +262,10 @@ func besideOf(at place, rows map[rollout.RolloutID][]*dataset.Sample, with strin
 			}
 			continue
 		}
-		if at.entry().Success() || !e.Success() {
+		if own.Success() || !e.Success() {
 			continue
 		}
-		if _, n := firstDifference(rows[at.entry().ID], rows[e.ID]); n > most {
+		if _, n := firstDifference(rows[own.ID], rows[e.ID]); n > most {
 			best, most = place{at.part, i}, n
 		}
 	}
@@ -331,9 +331,9 @@ func (p *rolloutPage) pairing() pairing {
 
 // siblingsOf lists the rollouts of the task.
 func siblingsOf(at, beside place) (all []sibling) {
-	for i := range at.part.Rollouts {
-		e := &at.part.Rollouts[i]
-		if e.Tree == at.entry().Tree && e.ID != "" && e.Probe == at.entry().Probe {
+	own := at.entry()
+	for i, e := range at.part.entries() {
+		if e.Tree == own.Tree && e.ID != "" && e.Probe == own.Probe {
 			all = append(all, sibling{mark(*e), string(e.ID), len(all) + 1, i == at.at, beside.part != nil && i == beside.at})
 		}
 	}
@@ -411,7 +411,7 @@ func (s *Server) raw(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusNotFound, err)
 		return
 	}
-	rows, err := a.Rows(at.part, at.at)
+	rows, err := a.Rows(at.part.whole(), at.at)
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return

@@ -42,8 +42,14 @@ type run struct {
 
 // index is the index of a pair of shards, or what is wrong with the pair.
 type index struct {
-	part    *dataset.Part
+	part    *packed
 	damaged string
+}
+
+// namedPair has the id of its pair, because the ids of all pairs are needed after each one that is indexed.
+type namedPair struct {
+	dataset.Pair
+	id string
 }
 
 // snapshot is a run at one moment. It does not change.
@@ -51,7 +57,7 @@ type snapshot struct {
 	*dataset.Run
 	rundir.File
 	// Parts are those with an index, in the order of the files. Pairs counts all.
-	Parts   []*dataset.Part
+	Parts   []*packed
 	Pairs   int
 	Damaged []string
 	Running bool
@@ -71,6 +77,8 @@ type snapshot struct {
 	// Called is the name of the run on the pages.
 	Called string
 	tok    Tokenizer
+	// pairs are those of the manifest.
+	pairs []namedPair
 	// history has the metrics over time, and facts what is counted in Parts. Both are computed once.
 	history func() ([]rundir.Progress, error)
 	facts   func() facts
@@ -93,13 +101,19 @@ type facts struct {
 	preambles map[string]string
 }
 
-func factsOf(parts []*dataset.Part) facts {
-	f := facts{sum: dataset.Summarize(parts, dataset.Query{}, 1), bars: bars(dataset.Tasks(parts, dataset.Query{}))}
-	f.preambles = preamblesOf(parts)
-	var times []int64
+func factsOf(parts []*packed) facts {
+	f := facts{bars: bars(groupsOf(parts, dataset.Query{})), preambles: preamblesOf(parts)}
+	wholeParts := func(yield func(*dataset.Part, error) bool) {
+		for _, p := range parts {
+			if !yield(p.whole(), nil) {
+				return
+			}
+		}
+	}
+	f.sum, _ = dataset.SummarizeParts(wholeParts, dataset.Query{}, 1) // it has no errors of its own
+	times := make([]int64, 0, f.sum.Rollouts+f.sum.Probes)
 	for _, p := range parts {
-		for i := range p.Rollouts {
-			e := &p.Rollouts[i]
+		for _, e := range p.entries() {
 			times = append(times, e.Micros)
 			if e.Probe {
 				continue
@@ -167,6 +181,7 @@ func (r *run) look() *snapshot {
 	} else if r.tok != nil && s.Policy.TokenizerHash != "" {
 		s.tok = r.tok(s.Policy.TokenizerHash)
 	}
+	r.takePairs(s)
 	r.publish(s)
 	r.startIndexing()
 	return r.now
@@ -199,24 +214,35 @@ func (r *run) ready() *snapshot {
 	return r.now
 }
 
-// publish makes s the current snapshot, with the pairs that are indexed. It forgets the pairs of a run that was
+// takePairs gives s the pairs of its manifest. It forgets the indexes of other pairs, such as those of a run that was
 // replaced. The caller holds the lock.
+func (r *run) takePairs(s *snapshot) {
+	indexes := map[string]index{}
+	for _, p := range s.Manifest.Pairs() {
+		id := p.ID()
+		s.pairs = append(s.pairs, namedPair{p, id})
+		if read, ok := r.indexes[id]; ok {
+			indexes[id] = read
+		}
+	}
+	s.Pairs = len(s.pairs)
+	r.indexes = indexes
+}
+
+// publish makes s the current snapshot, with the pairs that are indexed. The caller holds the lock.
 func (r *run) publish(s *snapshot) {
-	pairs, indexes := s.Manifest.Pairs(), map[string]index{}
-	s.Pairs, s.Parts, s.Damaged = len(pairs), nil, nil
-	for _, p := range pairs {
-		read, ok := r.indexes[p.ID()]
+	s.Parts, s.Damaged = nil, nil
+	for _, p := range s.pairs {
+		read, ok := r.indexes[p.id]
 		if !ok {
 			continue
 		}
-		indexes[p.ID()] = read
 		if read.part != nil {
 			s.Parts = append(s.Parts, read.part)
 		} else {
 			s.Damaged = append(s.Damaged, read.damaged)
 		}
 	}
-	r.indexes = indexes
 	if r.now != nil && r.now.facts != nil && slices.Equal(r.now.Parts, s.Parts) {
 		s.facts = r.now.facts
 	} else {
@@ -241,9 +267,9 @@ func (r *run) startIndexing() {
 }
 
 // missing returns the pairs without an index, the newest first.
-func (r *run) missing() []dataset.Pair {
-	out := slices.DeleteFunc(r.now.Manifest.Pairs(), func(p dataset.Pair) bool {
-		_, ok := r.indexes[p.ID()]
+func (r *run) missing() []namedPair {
+	out := slices.DeleteFunc(slices.Clone(r.now.pairs), func(p namedPair) bool {
+		_, ok := r.indexes[p.id]
 		return ok
 	})
 	slices.Reverse(out)
@@ -260,17 +286,19 @@ func (r *run) indexNext() bool {
 		return false
 	}
 	r.mu.Unlock()
-	part, err := files.Index(todo[0])
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	read := index{part: part}
+	var read index
+	part, err := files.Index(todo[0].Pair)
 	if err != nil {
 		read.damaged = err.Error()
+	} else {
+		read.part = pack(part)
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if errors.Is(err, dataset.ErrDeleted) {
 		r.looked = time.Time{} // the next page reads the manifest again
 	}
-	r.indexes[todo[0].ID()] = read
+	r.indexes[todo[0].id] = read
 	next := *r.now
 	r.publish(&next)
 	return true
@@ -317,7 +345,7 @@ func (s *snapshot) Ready() bool { return len(s.Parts)+len(s.Damaged) == s.Pairs 
 func (s *snapshot) Indexed() int {
 	n := 0
 	for _, p := range s.Parts {
-		n += len(p.Rollouts)
+		n += len(p.ids)
 	}
 	return n
 }
@@ -336,12 +364,3 @@ func (s *snapshot) WhyUntrained(invalid string) string {
 	}
 	return whyUntrained(invalid)
 }
-
-// place is a rollout of a snapshot.
-type place struct {
-	part *dataset.Part
-	at   int
-}
-
-func (p place) entry() *dataset.Entry    { return &p.part.Rollouts[p.at] }
-func (p place) tree() *dataset.TreeEntry { return &p.part.Trees[p.entry().Tree] }

@@ -45,7 +45,7 @@ type runPage struct {
 	Find, Wrong, Anchor string
 	Show                string
 	Sort                string
-	Tasks               []dataset.TaskLine
+	Tasks               []group
 	Rollouts            []place
 	Mistakes            []mistakeLine
 	// Total counts what the tables would have without pages. Next is the cursor of the next page.
@@ -67,7 +67,7 @@ func (m mistakeLine) Query() string { return "call:" + dataset.Quoted(m.String()
 
 // First is the address of the first turn with the mistake.
 func (m mistakeLine) First() string {
-	return "rollout/" + string(m.first.entry().ID) + "?" + url.Values{"q": {m.Query()}}.Encode() + foundAnchor
+	return "rollout/" + m.first.id() + "?" + url.Values{"q": {m.Query()}}.Encode() + foundAnchor
 }
 
 // Anchors of a rollout page: the first turn that the query is about, and the first token that the rollout beside it
@@ -122,16 +122,16 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	case showRollouts:
 		if !p.Searched {
 			all := a.selected(q, p.Sort)
-			p.Rollouts, p.Total, p.Next = cut(all, after, func(r place) string { return string(r.entry().ID) })
+			p.Rollouts, p.Total, p.Next = cut(all, after, place.id)
 		}
 	case showMistakes:
 		p.Mistakes = a.mistakes()
 		p.Total = len(p.Mistakes)
 	default:
 		p.Show = showTasks
-		all := dataset.Tasks(a.Parts, q)
+		all := slices.AppendSeq(make([]group, 0, p.Summary.Tasks), groupsOf(a.Parts, q))
 		a.sortTasks(all, p.Sort)
-		p.Tasks, p.Total, p.Next = cut(all, after, func(t dataset.TaskLine) string { return string(t.Tree) })
+		p.Tasks, p.Total, p.Next = cut(all, after, func(t group) string { return string(t.Tree) })
 	}
 	if form.Has("fresh") {
 		s.render(w, "fresh", p)
@@ -214,11 +214,10 @@ func (p *runPage) Arrow(key string) string {
 
 // selected returns the rollouts that a query selects, in order.
 func (s *snapshot) selected(q dataset.Query, order string) []place {
-	var out []place
+	out := make([]place, 0, s.Indexed())
 	for _, p := range s.Parts {
-		out = slices.Grow(out, len(p.Rollouts))
-		for i := range p.Rollouts {
-			if q.Match(p, &p.Rollouts[i]) {
+		for i, e := range p.entries() {
+			if q.Match(p.head, e) {
 				out = append(out, place{p, i})
 			}
 		}
@@ -240,30 +239,48 @@ func (s *snapshot) selected(q dataset.Query, order string) []place {
 		inOrder(out, down, func(a, b place) int { return s.Use(a.tree().ID).Step - s.Use(b.tree().ID).Step })
 	}
 	if of != nil {
-		inOrder(out, down, func(a, b place) int { return cmp.Compare(of(a.entry()), of(b.entry())) })
+		sortByNumber(out, down, of)
 	}
 	return out
 }
 
+// sortByNumber unpacks each rollout once, and not for each comparison.
+func sortByNumber(all []place, down bool, of func(*dataset.Entry) float64) {
+	type numbered struct {
+		place
+		number float64
+	}
+	sorted := make([]numbered, len(all))
+	var e dataset.Entry
+	for i, p := range all {
+		p.part.unpack(p.at, &e)
+		sorted[i] = numbered{p, of(&e)}
+	}
+	inOrder(sorted, down, func(a, b numbered) int { return cmp.Compare(a.number, b.number) })
+	for i, n := range sorted {
+		all[i] = n.place
+	}
+}
+
 // sortTasks sorts by a column; without one, the lowest mean reward comes first.
-func (s *snapshot) sortTasks(all []dataset.TaskLine, order string) {
+func (s *snapshot) sortTasks(all []group, order string) {
 	key, down := strings.CutPrefix(cmp.Or(order, "mean"), "-")
-	mean := func(t dataset.TaskLine) float64 {
+	mean := func(t group) float64 {
 		if t.Mean == nil {
 			return -1e300
 		}
 		return *t.Mean
 	}
-	by := map[string]func(a, b dataset.TaskLine) int{
-		"mean": func(a, b dataset.TaskLine) int {
+	by := map[string]func(a, b group) int{
+		"mean": func(a, b group) int {
 			return cmp.Or(cmp.Compare(mean(a), mean(b)), cmp.Compare(a.Task, b.Task))
 		},
-		"task": func(a, b dataset.TaskLine) int {
+		"task": func(a, b group) int {
 			return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Task, b.Task), a.Draw-b.Draw)
 		},
-		"step":   func(a, b dataset.TaskLine) int { return s.Use(a.Tree).Step - s.Use(b.Tree).Step },
-		"turns":  func(a, b dataset.TaskLine) int { return cmp.Compare(a.MeanTurns, b.MeanTurns) },
-		"tokens": func(a, b dataset.TaskLine) int { return cmp.Compare(a.SampledTokens, b.SampledTokens) },
+		"step":   func(a, b group) int { return s.Use(a.Tree).Step - s.Use(b.Tree).Step },
+		"turns":  func(a, b group) int { return cmp.Compare(a.MeanTurns, b.MeanTurns) },
+		"tokens": func(a, b group) int { return cmp.Compare(a.SampledTokens, b.SampledTokens) },
 	}[key]
 	if by != nil {
 		inOrder(all, down, by)
@@ -282,7 +299,7 @@ func inOrder[T any](all []T, down bool, by func(a, b T) int) {
 func (s *snapshot) mistakes() []mistakeLine {
 	sum := map[dataset.Mistake]mistakeLine{}
 	for _, p := range s.Parts {
-		for m, at := range p.Mistakes {
+		for m, at := range p.head.Mistakes {
 			line, ok := sum[m]
 			if !ok {
 				line = mistakeLine{Mistake: m, first: place{p, int(at.First)}}
@@ -310,11 +327,11 @@ type taskMarks struct {
 }
 
 // Marks returns the cell of a task. context is that of [runPage.Context].
-func (p *runPage) Marks(t dataset.TaskLine, context string) taskMarks {
+func (p *runPage) Marks(t group, context string) taskMarks {
 	out := taskMarks{More: max(0, len(t.Members)-maxMarks)}
 	var b strings.Builder
 	for _, at := range t.Members[:len(t.Members)-out.More] {
-		e := &t.Part.Rollouts[at]
+		e := place{t.part, at}.entry()
 		m := mark(*e)
 		if e.ID == "" {
 			fmt.Fprintf(&b, `<span class="mark %s" title="%s before its first turn">%s</span>`, m.Class, template.HTMLEscapeString(m.Words), m.Mark)
@@ -330,7 +347,7 @@ func (p *runPage) Marks(t dataset.TaskLine, context string) taskMarks {
 
 // HasTruth reports whether a task of the table has a ground truth.
 func (p *runPage) HasTruth() bool {
-	return slices.ContainsFunc(p.Tasks, func(t dataset.TaskLine) bool { return treeOf(t).Truth != "" })
+	return slices.ContainsFunc(p.Tasks, func(t group) bool { return treeOf(t).Truth != "" })
 }
 
 // Unit is what a row of the table of tasks stands for. A task that was used several times has a group for each time.

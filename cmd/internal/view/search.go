@@ -29,20 +29,19 @@ func (s *Server) searchPage(w http.ResponseWriter, a *asked, p *runPage, q datas
 	var broken error
 	for _, part := range a.Parts {
 		members := map[int]bool{}
-		for _, r := range all {
-			if r.part != part {
-				continue
-			}
+		for len(all) > 0 && all[0].part == part { // they are in the order of the parts
+			r := all[0]
+			all = all[1:]
 			if after == "" {
 				members[r.at] = true
-			} else if string(r.entry().ID) == after {
+			} else if r.id() == after {
 				after = ""
 			}
 		}
 		if len(members) == 0 {
 			continue // only other rollouts are here, or those of an earlier page
 		}
-		for hit, err := range a.Run.Search(part, q.Text) {
+		for hit, err := range a.Run.Search(part.whole(), q.Text) {
 			if err != nil {
 				broken = err
 				break
@@ -51,7 +50,7 @@ func (s *Server) searchPage(w http.ResponseWriter, a *asked, p *runPage, q datas
 				return
 			}
 			if seen = hit.Searched; hit.At < 0 {
-				if write("searching", fmt.Sprintf("%s of %s rollouts of %s searched", count(seen), count(len(part.Rollouts)), part.Pair.Samples.Name)) != nil {
+				if write("searching", fmt.Sprintf("%s of %s rollouts of %s searched", count(seen), count(len(part.ids)), part.head.Pair.Samples.Name)) != nil {
 					return
 				}
 				continue
@@ -63,7 +62,7 @@ func (s *Server) searchPage(w http.ResponseWriter, a *asked, p *runPage, q datas
 				return
 			}
 			if hits++; hits == maxHits {
-				p.Next = string(part.Rollouts[hit.At].ID)
+				p.Next = string(part.ids[hit.At])
 				break
 			}
 		}

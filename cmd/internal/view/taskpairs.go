@@ -37,33 +37,35 @@ func (t scoredTask) Typical() string { return string(t.typical.entry().ID) }
 
 // scoredTasks returns the tasks of a run or an evaluation that have a mean reward.
 func scoredTasks(of target) map[taskKey]scoredTask {
-	groups := map[taskKey][]dataset.TaskLine{}
-	for _, g := range dataset.Tasks(of.Parts, of.query()) {
+	groups := map[taskKey][]group{}
+	for g := range groupsOf(of.Parts, of.query()) {
 		if g.Mean != nil {
-			key := taskKeyOf(place{g.Part, g.Members[0]}.tree())
+			key := taskKeyOf(place{g.part, g.Members[0]}.tree())
 			groups[key] = append(groups[key], g)
 		}
 	}
 	tasks := map[taskKey]scoredTask{}
 	for key, same := range groups {
-		for i := range same {
-			same[i].Task = same[0].Task // Pooled knows a task by its id
+		var lines []dataset.TaskLine
+		for _, g := range same {
+			g.Task = same[0].Task // Pooled knows a task by its id
+			lines = append(lines, g.TaskLine)
 		}
-		pooled := dataset.Pooled(same)[0]
+		pooled := dataset.Pooled(lines)[0]
 		tasks[key] = scoredTask{pooled, nearest(same, *pooled.Mean)}
 	}
 	return tasks
 }
 
 // nearest returns the first rollout of the groups whose reward is nearest to a number.
-func nearest(groups []dataset.TaskLine, reward float64) (best place) {
+func nearest(groups []group, reward float64) (best place) {
 	least := math.Inf(1)
 	for _, g := range groups {
 		for _, i := range g.Members {
-			e := &g.Part.Rollouts[i]
+			e := place{g.part, i}.entry()
 			if distance := math.Abs(e.Reward - reward); e.Scored && distance < least {
 				least = distance
-				best = place{g.Part, i}
+				best = place{g.part, i}
 			}
 		}
 	}

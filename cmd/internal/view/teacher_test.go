@@ -22,7 +22,7 @@ func TestTokensAreColouredByTheTeacher(t *testing.T) {
 	}
 	page := func(edit func(int, *dataset.Tree)) string {
 		s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 1, Size: 1, Edit: edit})}})
-		_, text := get(t, s, "/aaaa/rollout/"+string(whole(t, s, 0).Parts[0].Rollouts[0].ID)+"?colour=teacher")
+		_, text := get(t, s, "/aaaa/rollout/"+string(whole(t, s, 0).Parts[0].whole().Rollouts[0].ID)+"?colour=teacher")
 		return text
 	}
 	assert.Regexp(t, `<i class="c0"[^>]*>I</i><i class="c3"[^>]*> </i><i class="c5"[^>]*>a</i>`, page(taught))

@@ -56,12 +56,12 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusNotFound, err)
 		return
 	}
-	view, rows, err := a.TreeAt(part, at)
+	view, rows, err := a.TreeAt(part.whole(), at)
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
 	}
-	p := treePage{page: s.page(a, "tree of "+visible(string(view.Task))), TreeView: view, Label: a.Label(&part.Trees[at])}
+	p := treePage{page: s.page(a, "tree of "+visible(string(view.Task))), TreeView: view, Label: a.Label(&part.head.Trees[at])}
 	texts := edgeTextsOf(a.tok, view.Nodes, rows)
 	edges := edgeBuilder{values: valuesOf(view.Nodes), texts: texts, why: a.WhyUntrained, successes: successesOf(part, at)}.build(view.Nodes)
 	textOf := func(key string) *edgeText {
@@ -99,10 +99,10 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 }
 
 // successesOf says of the last node of each rollout of a tree whether it is a success.
-func successesOf(part *dataset.Part, tree int) map[int32]bool {
+func successesOf(part *packed, tree int) map[int32]bool {
 	out := map[int32]bool{}
-	for i := range part.Rollouts {
-		if e := &part.Rollouts[i]; int(e.Tree) == tree {
+	for _, e := range part.entries() {
+		if int(e.Tree) == tree {
 			out[e.Node] = e.Success()
 		}
 	}
@@ -110,9 +110,9 @@ func successesOf(part *dataset.Part, tree int) map[int32]bool {
 }
 
 // treeAt finds a tree by the beginning of its id, or by its task.
-func (s *snapshot) treeAt(id string) (*dataset.Part, int, error) {
+func (s *snapshot) treeAt(id string) (*packed, int, error) {
 	for _, p := range s.Parts {
-		for i, t := range p.Trees {
+		for i, t := range p.head.Trees {
 			if strings.HasPrefix(string(t.ID), id) || string(t.Task) == id {
 				return p, i, nil
 			}
@@ -122,7 +122,7 @@ func (s *snapshot) treeAt(id string) (*dataset.Part, int, error) {
 }
 
 // wholeText returns the turns of the edge.
-func (e *edge) wholeText(a *asked, part *dataset.Part, rows []*dataset.Sample, texts edgeTexts) *edgeText {
+func (e *edge) wholeText(a *asked, part *packed, rows []*dataset.Sample, texts edgeTexts) *edgeText {
 	out := &edgeText{edge: e}
 	if e.parent != nil {
 		out.Siblings = slices.DeleteFunc(slices.Clone(e.parent.children), func(other *edge) bool { return other == e })

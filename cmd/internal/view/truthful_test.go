@@ -121,7 +121,7 @@ func TestInexactRowsAreExplained(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "run.json"), about, 0o600))
 			s := serve(t, Config{Runs: []string{dir}})
-			id := whole(t, s, 0).Parts[0].Rollouts[0].ID
+			id := whole(t, s, 0).Parts[0].whole().Rollouts[0].ID
 			_, page := get(t, s, "/aaaa/rollout/"+string(id))
 			require.Contains(t, page, "no <small>"+c.why+"<")
 			require.Contains(t, page, "not trained: "+c.why+"<")

@@ -58,7 +58,7 @@ func TestFoldsInsideAReplyAreShownInTheirOrder(t *testing.T) {
 		tree.Nodes[1].Advantages = nil
 	}})}})
 	run := whole(t, s, 0)
-	part := run.Parts[0]
+	part := run.Parts[0].whole()
 	require.Equal(t, "QUESTION", part.Trees[0].Prompt)
 	_, page := get(t, s, "/0123/rollout/"+string(part.Rollouts[0].ID))
 	require.Equal(t, []string{

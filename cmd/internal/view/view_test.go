@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -97,7 +98,7 @@ func TestWithoutTokenizerTheTurnThatDiffersIsMarked(t *testing.T) {
 	s, err := New(Config{Runs: []string{made(t, viewtest.Run{ID: "0123456789", Tasks: 2, Size: 2})}})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
-	failed := whole(t, s, 0).Parts[0].Rollouts[3]
+	failed := whole(t, s, 0).Parts[0].whole().Rollouts[3]
 	require.Zero(t, failed.Reward)
 	_, page := get(t, s, "/0123/rollout/"+string(failed.ID))
 	require.Contains(t, page, `id="t1" tabindex="-1"><span id="diff"></span>`)
@@ -109,7 +110,7 @@ func TestHostileText(t *testing.T) {
 	const bad = "<script>alert(1)</script><img src=x onerror=alert(1)>\x1b[2J\x00\u202etxt\u200b&amp;\"'"
 	dir := made(t, viewtest.Run{ID: "0123456789", Name: bad[:25], Tasks: 1, Size: 2, Text: func(int, int) [4]string { return [4]string{bad, bad, bad, bad} }})
 	s := serve(t, Config{Runs: []string{dir}})
-	at := whole(t, s, 0).Parts[0].Rollouts[0]
+	at := whole(t, s, 0).Parts[0].whole().Rollouts[0]
 	for _, path := range []string{"/0123/", "/0123/rollout/" + string(at.ID), "/0123/tree/task-0?at=1&x=2", "/0123/?q=%22onerror%22", "/0123/?q=" + "%3Cscript%3E:"} {
 		code, page := get(t, s, path)
 		require.Equal(t, http.StatusOK, code, path)
@@ -220,7 +221,7 @@ func TestLongTextIsLoadedInParts(t *testing.T) {
 	slowtest.Mark(t)
 	long := strings.Repeat("0123456789abcde\n", 1<<16) + "the end"
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1, Text: func(int, int) [4]string { return [4]string{long, "a", "b", "c"} }})}})
-	id := string(whole(t, s, 0).Parts[0].Rollouts[0].ID)
+	id := string(whole(t, s, 0).Parts[0].whole().Rollouts[0].ID)
 	_, page := get(t, s, "/0123/rollout/"+id)
 	require.Less(t, len(page), 100<<10)
 	require.Contains(t, page, "the end", "the end of a long text is found without a click")
@@ -313,7 +314,7 @@ func TestReplacedRunIsIndexedAgain(t *testing.T) {
 	s.runs[0].looked = time.Time{}
 	now := whole(t, s, 0)
 	require.Equal(t, 4, now.facts().sum.Positive)
-	_, err := now.Rows(now.Parts[0], 0)
+	_, err := now.Rows(now.Parts[0].whole(), 0)
 	require.NoError(t, err)
 }
 
@@ -328,7 +329,11 @@ func TestBarsCountOnlyTasksWithAReward(t *testing.T) {
 		"both of two": {[]dataset.TaskLine{{Mean: &two}, {Mean: &two}}, 2},
 	} {
 		n := 0
-		for _, b := range bars(c.tasks) {
+		var groups []group
+		for _, line := range c.tasks {
+			groups = append(groups, group{TaskLine: line})
+		}
+		for _, b := range bars(slices.Values(groups)) {
 			n += b.Tasks
 		}
 		require.Equal(t, c.want, n, name)
