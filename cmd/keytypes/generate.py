@@ -20,6 +20,7 @@ Schema = dict[str, Any]
 # The objects that a key takes, as itself or as the `path` of its kind for Python. See focus_rollouts/_keys.py.
 OBJECTS = {
     "policy": ["_forms.ServedPolicy"],
+    "teacher": ["_forms.ServedPolicy"],
     "tasks": ["_forms.Rows"],
     "reward": ["_forms.Code"],
     "env": ["_forms.Code", "_forms.Tools"],

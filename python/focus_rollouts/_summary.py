@@ -64,7 +64,8 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
     if counts["groups_without_signal"]:
         yield "groups", f"{counts['groups_without_signal']} of {counts['groups']} with zero variance"
     yield "turns", str(counts["turns"])
-    yield "tokens", f"{counts['generated_tokens']} generated"
+    sent = f"; {counts['prompt_tokens']} prompt tokens sent" if "prompt_tokens" in counts else ""
+    yield "tokens", f"{counts['generated_tokens']} generated{sent}"
     if unused := counts.get("unused_summaries"):
         yield "unused", f"background summaries: {unused['generated_tokens']} more generated tokens"
     yield "trainable", f"{counts['trainable_tokens']} tokens"

@@ -298,6 +298,7 @@ Teacher: TypeAlias = (
     | TeacherTinylm
     | TeacherVllm
     | Literal["openai", "self", "server", "tinylm", "vllm"]
+    | _forms.ServedPolicy
 )
 """A model with the same tokenizer that scores the sampled tokens. It has the keys of a `policy`. Without a
 kind, the policy teaches itself with a hint. With null, there is no teacher. Default: none."""

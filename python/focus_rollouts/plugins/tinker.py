@@ -11,7 +11,7 @@ import tinker
 from .. import _across, trainers
 from .._forms import ServedPolicy
 from ..job import Job
-from ..row import Row, trainable
+from ..row import Row, trainable, weighted
 from ._tinker import checkpoints
 from ._tinker.relay import Relay
 
@@ -100,10 +100,10 @@ class TinkerPolicy(ServedPolicy):
     def data(self, rows: Iterable[Row], *, undo_means: bool = False) -> list[tinker.Datum]:
         """Returns the data for `forward_backward` with `importance_sampling` or `ppo`, and counts its tokens as trained.
 
-        rows: The training sequences. Those without a loss are left out.
+        rows: The training sequences. Those without a gradient are left out, because the service bills them too. So the result can be empty.
         undo_means: Set it for SkyRL's server. The weights of the rows need Tinker's sum over all tokens. That server divides each sequence by its length and all by their number, which changes the gradient with folds and trees. Pass all rows of one `optim_step` in one call.
         """
-        kept = [row for row in rows if trainable(row)]
+        kept = [row for row in rows if trainable(row) and any(weighted(row))]
         factors = [(len(row["token_ids"]) - 1) * len(kept) if undo_means else 1 for row in kept]
         data = list(map(trainers._tinker, kept, factors))
         self._trained += sum(datum.model_input.length for datum in data)

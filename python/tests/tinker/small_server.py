@@ -49,6 +49,7 @@ class SmallServer(ThreadingHTTPServer):
     """Serves the model in a folder, whose path is the name of the base model.
 
     divides: Divides the loss by each sequence's length and by the number of sequences, as SkyRL's server does.
+        Like that server, it then leaves out the None before the logprobs of a prompt.
     on_submit, on_result: Get each request for a sample when it arrives, and before it is sampled. They may wait, or raise
         a `Fault`.
     logprobs: raw, tempered or processed.
@@ -189,6 +190,8 @@ class SmallServer(ThreadingHTTPServer):
             tokens, logprobs, reason = self._until_stop(self.model.sample(prompt, bias, params), params)
             if body.get("prompt_logprobs"):
                 _add_scores(response, prompt, self.model.logprobs(prompt, bias), body.get("topk_prompt_logprobs", 0))
+                if self.divides:
+                    response.prompt_logprobs = response.prompt_logprobs[4:]
             self.record.append(Sampled(path, prompt, params, tokens))
         response.sequences.add(stop_reason=reason, tokens=_bytes(tokens, np.int32), logprobs=_bytes(logprobs))
         return bytes(response.SerializeToString())

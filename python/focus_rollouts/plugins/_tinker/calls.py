@@ -67,12 +67,17 @@ def receive(request: Request, response: tinker.SampleResponse) -> None:
         request.end("length")
     elif request.stop_strings:
         request.end("stop", "a stop text")  # The job finds out which one, and checks that the ids have it.
+    elif not request.stop_ids:
+        request.end("stop")  # Only the job's probe sends no stops. A service may then use its own end token.
     else:
         raise _Unusable("a reply has stopped without a stop id at its end, so its last token is unknown")
 
 
 def _scores(request: Request, response: tinker.SampleResponse) -> list[Token]:
-    logprobs = (response.prompt_logprobs or [])[1:]
+    logprobs = response.prompt_logprobs or []
+    # The first token has no logprob. Tinker gives None for it, and SkyRL's server leaves it out.
+    if logprobs and logprobs[0] is None:
+        logprobs = logprobs[1:]
     tops = (response.topk_prompt_logprobs or [])[1:] if request.top else [[]] * len(logprobs)
     if not len(logprobs) == len(tops) == len(request.prompt) - 1:
         raise _Unusable("the service has not returned the logprobs of a prompt that were asked for")
@@ -92,7 +97,7 @@ def fail(request: Request, error: BaseException, client: tinker.SamplingClient) 
     """
     # While it waits for a result, the SDK wraps a status in a ValueError.
     status = getattr(error, "status_code", 0) or getattr(error.__cause__, "status_code", 0)
-    text = without_key(f"Tinker: {type(error).__name__}: {error}", client)
+    text = without_key(f"Tinker: {str(error) or type(error).__name__}", client)
     if isinstance(error, tinker.APIConnectionError) or status in (408, 409, 429) or status >= 500:
         request.end("unavailable", text)
     elif status == 410 or isinstance(error, tinker.RequestFailedError) and error.category != "user":
