@@ -30,6 +30,7 @@ nav:
       - guides/sandbox.md
       - guides/images.md
       - guides/distillation.md
+      - guides/tinker.md
       - guides/*
   - Examples:
       - examples/methods/README.md

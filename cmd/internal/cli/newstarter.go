@@ -42,6 +42,9 @@ var starters = []starter{
 		"DIR/README.md says what to install, and how to train on GPUs. A trial on the CPU needs TRL.\nNext: DEVICE=cpu DIR/run.sh"},
 	{"verl", "gpu/verl", "Write a recipe for training with verl",
 		"DIR/README.md says what to install, and how to train on GPUs. A trial on the CPU needs verl.\nNext: DEVICE=cpu DIR/run.sh"},
+	{"tinker", "tinker", "Write a recipe for training through Tinker's API",
+		"DIR/README.md says how to reach the hosted service, or SkyRL's server on the CPU. The recipe needs: pip install tinker\n" +
+			"Next: python DIR/train.py --help"},
 }
 
 // schemaLine matches the comment that points an editor to the schema in a clone.

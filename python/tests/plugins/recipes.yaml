@@ -69,9 +69,16 @@
     repository: NovaSky-AI/SkyRL
     path: skyrl-agent/examples/run_tinker/tinker_memagent.sh
     commit: a9564572eb8e91076be43c1bd5e4615e3de17265
-  settings: {lora_rank: 128, loss_fn: ppo, batch_size: 32, group_size: 8, normalize_advantages: false}
+  # The sampling parameters are from tinker_memagent.yaml beside it, which was read at c46465d0.
+  settings:
+    lora_rank: 128
+    loss_fn: ppo
+    batch_size: 32
+    group_size: 8
+    normalize_advantages: false
+    generator.sampling_params: {temperature: 1.0, top_p: 1, max_tokens: 8192}
+    generator.val_config.sampling_params: {temperature: 0.7, top_p: 0.95}
   job: {context: methods/memagent.py}
-  blocked: {text: no plug-in for Tinker}
 
 - name: slime's coding agent
   trainer: slime
@@ -573,10 +580,17 @@
     repository: thinking-machines-lab/tinker-cookbook
     path: tinker_cookbook/recipes/harbor_rl/train.py
     commit: 9dfcc3a2cf44432d621a01005073dc6d76a1e87a
+  # The last two settings were read at 141019a0.
   settings:
-    {lora_rank: 32, group_size: 4, groups_per_batch: 8, num_substeps: 1, kl_penalty_coef: 0.0, max_steps_off_policy: null}
-  job: {agent: {max_steps: 10}}
-  blocked: {text: no plug-in for Tinker}
+    lora_rank: 32
+    group_size: 4
+    groups_per_batch: 8
+    num_substeps: 1
+    kl_penalty_coef: 0.0
+    max_steps_off_policy: null
+    temperature: 1.0
+    max_tokens: 8192
+  job: {agent: {max_steps: 10}, credit: drgrpo}
 
 - name: rllm's Harbor SWE
   trainer: Tinker
@@ -584,11 +598,12 @@
     repository: rllm-org/rllm
     path: examples/harbor_swe/train_harbor.sh
     commit: 9beb6e0f676a46d38858991fd79ac5f8e0b16d4c
+  # The sampling parameters were read at 40a5c090.
   settings:
+    sampling: {train: {temperature: 1.0, top_p: 1.0}, val: {temperature: 0.7, top_p: 0.8}}
     model.lora_rank: 32
     training.group_size: 8
     rllm.algorithm: {adv_estimator: grpo, norm_adv_by_std_in_grpo: true}
     rllm.compact_filtering.enable: true
     rllm.async_training: {enable: true, mini_batch_size: 16, staleness_threshold: 0.5, partial_rollout: true}
   job: {player: {kind: program, agent: mini-swe-agent}, credit: grpo}
-  blocked: {text: no plug-in for Tinker}

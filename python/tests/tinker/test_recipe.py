@@ -1,0 +1,68 @@
+"""The recipe that `focus new tinker` writes. The small server knows which sequences each checkpoint was trained on."""
+
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import crashing
+import guard
+from small_server import SmallServer
+
+STEPS, GROUPS = 3, 2
+# The rollouts of each group differ in their rewards, so each task has a gradient.
+REWARD = "import random\n\ndef score(response):\n    return random.random()\n"
+
+
+class RecipeTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in "quickstart", "tinker":
+            subprocess.run([os.environ["FOCUS"], "new", name], cwd=self.folder, check=True, capture_output=True)
+        self.notes = self.folder / "notes.jsonl"
+        self.server = SmallServer(str(self.folder / "quickstart/tinylm"))
+        self.enterContext(self.server)
+
+    def train(self, crash, *flags):
+        """Returns what the recipe has printed."""
+        command = [sys.executable, crashing.__file__, self.notes, crash, "tinker/train.py", self.server.folder]
+        command += ["--groups", str(GROUPS), "--eval-tasks", "1", *flags]
+        environment = os.environ | guard.environment(self.server.url)
+        done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0 if crash == "never" else -signal.SIGKILL, done.stderr)
+        return done.stdout
+
+    def final_training(self):
+        saved = json.loads((self.folder / "runs/tinker/checkpoint.json").read_text())
+        return self.server.states[saved["weights"]]
+
+    def batch_with(self, sequences):
+        """Returns the rows of the batch that has given the server these sequences."""
+        batches = [note["rows"] for note in crashing.read(self.notes, "batch")]
+        return next(rows for rows in reversed(batches) if [row["token_ids"] for row in rows] == sequences)
+
+    def test_the_loop_fits_on_a_screen(self):
+        self.assertLessEqual(len((self.folder / "tinker/train.py").read_text().splitlines()), 100)
+
+    def test_each_task_is_trained_once_despite_crashes(self):
+        (self.folder / "score.py").write_text(REWARD)
+        flags = ["--steps", str(STEPS), "--set", f"tasks.count={STEPS * GROUPS}", "--set", "reward=score.py"]
+        self.train("optim_step:1", *flags)  # before the first checkpoint
+        self.train("save_state:2", *flags)  # the service has step 2, and the job's state is that of step 1
+        printed = self.train("never", *flags)
+
+        self.assertRegex(printed, r"^step 2 .*\nstep 3 .* staleness 1\nstep 3  held out .*\n\d+ tokens read")
+        batches = [self.batch_with(sequences) for sequences in self.final_training().steps]
+        self.assertEqual(len(batches), STEPS)
+        tasks = [task for rows in batches for task in {row["task_id"] for row in rows}]
+        self.assertEqual(len(tasks), STEPS * GROUPS)
+        self.assertEqual(len(set(tasks)), STEPS * GROUPS)
+        self.assertIn("fold", {row["kind"] for rows in batches for row in rows})
+
+
+if __name__ == "__main__":
+    unittest.main()
