@@ -109,7 +109,7 @@ func queueToken(c *cobra.Command) string {
 // ownerFlags adds the flags with which workers play a job.
 func ownerFlags(c *cobra.Command, o *cluster.Config) {
 	c.Flags().StringVar(&o.Listen, "listen", "", "let workers run the job, and start their queue at this `host:port`")
-	c.Flags().StringVar(&o.URL, "queue", "", "let workers run the job, over the NATS server at this `url`")
+	c.Flags().StringVar(&o.URL, "queue", "", "let workers run the job, over the NATS server at this `url`; for a cluster, list its nodes with commas")
 	notTogether(c, "listen", "queue")
 	accessFlags(c, &o.Access)
 }

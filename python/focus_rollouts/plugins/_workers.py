@@ -60,7 +60,8 @@ def for_evaluation(workers: Workers) -> dict[str, Any]:
         host, _, port = given["listen"].rpartition(":")
         return given | {"listen": f"{host}:{int(port) + 1}"}
     if given["queue"]:
-        url = urllib.parse.urlsplit(given["queue"])
+        other_nodes, comma, last = given["queue"].rpartition(",")
+        url = urllib.parse.urlsplit(last)
         name = url.path.strip("/")
-        return given | {"queue": url._replace(path=f"/{name}-eval" if name else "/eval").geturl()}
+        return given | {"queue": other_nodes + comma + url._replace(path=f"/{name}-eval" if name else "/eval").geturl()}
     return given

@@ -99,6 +99,7 @@ class PlayerTest(PluginTest):
     def test_the_queue_of_evaluations_and_wrong_workers(self):
         for queue, want in ("nats://a:1", "nats://a:1/eval"), ("tls://u:p@a:1/run", "tls://u:p@a:1/run-eval"):
             self.assertEqual(for_evaluation({"queue": queue})["queue"], want)
+        self.assertEqual(for_evaluation({"queue": "nats://a:1,nats://b:1/x"})["queue"], "nats://a:1,nats://b:1/x-eval")
         for workers, want in (
             ({"port": 1}, "workers.port does not exist"),
             ({"listen": "host"}, "must be HOST:PORT"),

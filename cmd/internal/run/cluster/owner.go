@@ -23,6 +23,8 @@ const (
 	defaultLease = 20 * time.Second
 	// shutdownTimeout is how long either side waits for the other at the end.
 	shutdownTimeout = 5 * time.Second
+	// electionTimeout is how long an owner waits at its start for a NATS cluster that has lost a leader.
+	electionTimeout = 2 * time.Minute
 	exposedWarning  = "the queue is used across machines without TLS: whoever can read the network gets its token, and can run code on the workers; see `focus help operation`"
 )
 
@@ -115,8 +117,13 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(o.dir))
 	}
-	ctx, o.end = context.WithCancel(context.WithoutCancel(ctx))
-	if err := o.serve(ctx); err != nil {
+	serving, end := context.WithCancel(context.WithoutCancel(ctx))
+	o.end = end
+	err = o.emptyQueue(ctx)
+	if err == nil {
+		err = o.serve(serving)
+	}
+	if err != nil {
 		return errors.Join(err, o.disconnect())
 	}
 	if o.main == nil {
@@ -132,15 +139,23 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 	return nil
 }
 
-// serve begins with an empty queue, because the manifest says what is left to do.
-func (o *Owner) serve(ctx context.Context) error {
-	q := o.queue
+// emptyQueue makes the queue anew, because the manifest says what is left to do.
+func (o *Owner) emptyQueue(ctx context.Context) error {
 	if err := o.checkAlone(ctx); err != nil {
 		return err
 	}
-	q.Delete(ctx)
+	for began := time.Now(); ; {
+		o.queue.Delete(ctx)
+		err := o.queue.Create(ctx, o.cfg.Lease)
+		if err == nil || !o.queue.MayPass(err) || time.Since(began) > electionTimeout || !sleep(ctx, time.Second, nil) {
+			return err
+		}
+	}
+}
+
+func (o *Owner) serve(ctx context.Context) error {
+	q := o.queue
 	return errors.Join(
-		q.Create(ctx, o.cfg.Lease),
 		callPing.Serve(ctx, q, func(context.Context, none) (none, error) { return none{}, nil }),
 		callHello.Serve(ctx, q, o.greet), callJoin.Serve(ctx, q, o.admit), callReport.Serve(ctx, q, o.answer), callFile.Serve(ctx, q, o.sendFile),
 		callChecked.Serve(ctx, q, o.noteVerdict),

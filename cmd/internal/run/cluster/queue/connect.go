@@ -54,19 +54,25 @@ type Queue struct {
 
 var goodName = regexp.MustCompile(`^[\w-]{0,64}$`)
 
-// Dial connects to nats://HOST:PORT or tls://HOST:PORT. A path names the queue.
+// Dial connects to nats://HOST:PORT or tls://HOST:PORT. A path names the queue. Commas separate the addresses of the
+// nodes of a cluster, and the name then stands after the last one.
 func Dial(address string, a Access) (*Queue, error) {
-	shown := secret.URL(address)
-	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "nats" && u.Scheme != "tls" || u.Hostname() == "" || !goodName.MatchString(strings.Trim(u.Path, "/")) {
-		return nil, fmt.Errorf("queue %s: want nats://HOST:PORT or tls://HOST:PORT, and perhaps /NAME of letters, digits, _ and -", shown)
+	var nodes []string
+	var name string
+	shown := masked(address)
+	for node := range strings.SplitSeq(address, ",") {
+		u, err := url.Parse(node)
+		if err != nil || name != "" || u.Scheme != "nats" && u.Scheme != "tls" || u.Hostname() == "" || !goodName.MatchString(strings.Trim(u.Path, "/")) {
+			return nil, fmt.Errorf("queue %s: want nats://HOST:PORT or tls://HOST:PORT, or several with commas, and at the end perhaps /NAME of letters, digits, _ and -", shown)
+		}
+		if a.Token == "" && a.Creds == "" && u.User == nil {
+			return nil, fmt.Errorf("queue %s: workers run the job's code, so set %s or give NATS credentials with --creds", shown, TokenVariable)
+		}
+		name = strings.Trim(u.Path, "/")
+		u.Path = ""
+		nodes = append(nodes, u.String())
 	}
-	if a.Token == "" && a.Creds == "" && u.User == nil {
-		return nil, fmt.Errorf("queue %s: workers run the job's code, so set %s or give NATS credentials with --creds", shown, TokenVariable)
-	}
-	name := cmp.Or(strings.Trim(u.Path, "/"), defaultName)
-	u.Path = ""
-	q, err := connect(u.String(), name, a.options()...)
+	q, err := connect(strings.Join(nodes, ","), cmp.Or(name, defaultName), a.options()...)
 	if err != nil {
 		return nil, fmt.Errorf("queue %s: %w", shown, explainError(err))
 	}
@@ -78,6 +84,16 @@ func Dial(address string, a Access) (*Queue, error) {
 	q.URL = shown
 	q.Exposed = errNoTLS != nil && !loopback(q.conn.ConnectedAddr())
 	return q, nil
+}
+
+// masked returns a list of addresses without their secrets.
+func masked(address string) string {
+	// It is masked as a whole first, because a comma may be a part of a password.
+	nodes := strings.Split(secret.URL(address), ",")
+	for i, node := range nodes {
+		nodes[i] = secret.URL(node)
+	}
+	return strings.Join(nodes, ",")
 }
 
 func (a Access) options() []nats.Option {

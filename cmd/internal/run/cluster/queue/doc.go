@@ -7,6 +7,7 @@
 //     when the lease is not extended. A ticket can be lost, or be with two takers.
 //  3. A parcel is read as it was packed, or not at all. Neither side holds more than one chunk of it.
 //  4. Queues with different names share nothing.
+//  5. On a cluster of three or more nodes, a queue goes on when one of them is lost.
 //
 // The package knows no task or group. Nothing in a queue has to survive the end of its server.
 package queue

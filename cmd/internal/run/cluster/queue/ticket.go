@@ -3,7 +3,6 @@ package queue
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -20,47 +19,7 @@ const (
 	pullTimeout = 3 * time.Second
 	// alreadyThere is the answer of JetStream to a second message on a subject that takes one.
 	alreadyThere jetstream.ErrorCode = 10077
-	// noMemory is its answer to a stream in memory for which it has no space.
-	noMemory jetstream.ErrorCode = 10028
 )
-
-func codeOf(err error) jetstream.ErrorCode {
-	if e, ok := errors.AsType[*jetstream.APIError](err); ok {
-		return e.ErrorCode
-	}
-	return 0
-}
-
-// Create makes the streams of the queue, as far as they are missing.
-func (q *Queue) Create(ctx context.Context, lease time.Duration) error {
-	for _, c := range []jetstream.StreamConfig{{
-		Name: q.stream(tickets), Subjects: []string{q.subject(tickets, "*")}, Retention: jetstream.WorkQueuePolicy, Storage: jetstream.MemoryStorage,
-		MaxMsgsPerSubject: 1, Discard: jetstream.DiscardNew, DiscardNewPerSubject: true,
-	}, {
-		// The age removes what a dead worker has left.
-		Name: q.stream(parcels), Subjects: []string{q.subject(parcels, "*")}, AllowDirect: true, MaxAge: time.Hour,
-	}} {
-		_, err := q.js.CreateStream(ctx, c)
-		if code := codeOf(err); c.Storage == jetstream.MemoryStorage && (code == noMemory || code == jetstream.JSErrCodeStreamNameInUse) {
-			c.Storage = jetstream.FileStorage // the Helm chart of NATS allows no streams in memory by default
-			_, err = q.js.CreateStream(ctx, c)
-		}
-		if err != nil {
-			return fmt.Errorf("create the stream %s, which needs a server with JetStream (nats-server -js) and room for files (max_file_store): %w", c.Name, err)
-		}
-	}
-	_, err := q.js.CreateConsumer(ctx, q.stream(tickets), jetstream.ConsumerConfig{
-		Durable: consumer, AckPolicy: jetstream.AckExplicitPolicy, AckWait: lease, MaxDeliver: -1, MaxAckPending: -1, MaxWaiting: 1 << 16,
-	})
-	return err
-}
-
-// Delete removes all tickets and parcels with their streams. What it cannot remove does no harm.
-func (q *Queue) Delete(ctx context.Context) {
-	for _, kind := range []string{tickets, parcels} {
-		_ = q.js.DeleteStream(ctx, q.stream(kind))
-	}
-}
 
 // Offer adds a ticket, unless the queue has one of this key.
 func (q *Queue) Offer(ctx context.Context, key string) error {
