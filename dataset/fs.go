@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"focus/internal/stalefile"
 )
 
 // FS is the part of a file system that the writer needs. Tests use one that
@@ -52,6 +54,10 @@ const tmpSuffix = ".tmp"
 // replaceFile writes a small file. Also after a crash, a reader finds either
 // the old file or the new one, never a part.
 func replaceFile(fs FS, path string, data []byte) error {
+	return stalefile.Retry(func() error { return replaceOnce(fs, path, data) })
+}
+
+func replaceOnce(fs FS, path string, data []byte) error {
 	tmp := path + tmpSuffix
 	f, err := fs.Create(tmp)
 	if err != nil {

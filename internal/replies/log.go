@@ -27,6 +27,8 @@ type Log struct {
 	// Create makes the file of this life. Default: os.Create. Tests of full disks replace it
 	// before the first entry.
 	Create func(path string) (io.WriteCloser, error)
+	// Remove deletes a file of this life. Default: os.Remove.
+	Remove func(path string) error
 	// SameEnv says that the other runs have the same environment as this one, so the log also
 	// answers from their steps.
 	SameEnv bool
@@ -124,6 +126,7 @@ type Counts struct {
 func Open(dir string, h Header, others ...string) (*Log, error) {
 	l := &Log{
 		Create: func(path string) (io.WriteCloser, error) { return os.Create(path) },
+		Remove: os.Remove,
 		dir:    dir, header: h, failed: make(chan struct{}), done: make(chan struct{}), index: map[uint64]map[uint64]place{},
 	}
 	l.pictures = storeBeside(dir)

@@ -54,7 +54,7 @@ func (l *Log) rotate() error {
 	err := l.own.Close()
 	for i, f := range l.files {
 		if f != nil && !needed[i] {
-			l.files[i], err = nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
+			l.files[i], err = nil, errors.Join(err, f.Close(), l.Remove(f.Name()))
 		}
 	}
 	return errors.Join(err, l.create())

@@ -9,6 +9,7 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
 	"focus/internal/blame"
 	"focus/internal/notice"
 	"focus/internal/sampler"
@@ -20,6 +21,8 @@ func resumeHelps(sum job.Summary, err error) blame.Resume {
 	switch {
 	case sum.Dir == "", err == nil && !sum.Stopped:
 		return ""
+	case errors.Is(err, rundir.ErrTakenOver):
+		return "" // a resume would stop the process that has the run now
 	case err == nil:
 		return blame.ResumeHelps // a signal has stopped it
 	case !sum.Stopped:

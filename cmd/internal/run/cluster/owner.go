@@ -100,9 +100,10 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 	}
 	o.job = l
 	o.pictures = picture.NewStore(run)
-	o.dir = filepath.Join(run, rundir.QueueName)
+	// Each owner has its own folder, so that one whose run was taken over cannot touch that of the next.
+	o.dir = filepath.Join(run, rundir.QueueName, o.name)
 	o.store = fileStore(filepath.Join(o.dir, "files"))
-	if err := os.RemoveAll(o.dir); err != nil {
+	if err := os.RemoveAll(filepath.Dir(o.dir)); err != nil {
 		return err
 	}
 	switch {
@@ -115,7 +116,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 		o.queue, err = queue.Dial(o.cfg.URL, o.cfg.Access)
 	}
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(o.dir))
+		return errors.Join(err, o.deleteFolder())
 	}
 	serving, end := context.WithCancel(context.WithoutCancel(ctx))
 	o.end = end
@@ -178,6 +179,9 @@ func (o *Owner) Close(complete bool) error {
 			o.main.ahead = slices.DeleteFunc(o.main.ahead, func(other *Owner) bool { return other == o })
 		})
 	}
+	if o.job.Claim.Check() != nil {
+		return o.disconnect() // the queue and the workers belong to the owner that has taken over
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	if complete && (o.cfg.Returns == nil || !o.cfg.Returns()) {
@@ -194,7 +198,13 @@ func (o *Owner) disconnect() error {
 	o.change(func() { o.orders.Over = true }) // a check of rows may still wait
 	o.end()
 	o.queue.Close()
-	return os.RemoveAll(o.dir)
+	return o.deleteFolder()
+}
+
+func (o *Owner) deleteFolder() error {
+	err := os.RemoveAll(o.dir)
+	_ = os.Remove(filepath.Dir(o.dir)) // it stays if another owner uses it
+	return err
 }
 
 // order changes the orders of all workers.

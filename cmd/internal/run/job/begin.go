@@ -20,7 +20,7 @@ import (
 // begin starts a run in the locked output folder, or resumes the run that is there. An earlier process may have died
 // between any two of the steps of this function.
 func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
-	if err := prepareFolder(o); err != nil {
+	if err := prepareFolder(l.Claim, o); err != nil {
 		return nil, err
 	}
 	l.sandboxes.Hide(o.Out)
@@ -59,10 +59,10 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 }
 
 // prepareFolder deletes or refuses a run that is in the output folder, unless it is resumed.
-func prepareFolder(o Options) error {
+func prepareFolder(claim *rundir.Claim, o Options) error {
 	switch {
 	case o.Replace:
-		return rundir.Delete(o.Out)
+		return rundir.Delete(claim, o.Out)
 	case o.Resume:
 		return nil
 	}
@@ -97,7 +97,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	return f.Write(l.store.disk, dir)
+	return f.Write(l.store.files(), dir)
 }
 
 // metadata returns the metadata of every file of the run.

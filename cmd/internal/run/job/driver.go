@@ -126,7 +126,7 @@ func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.Po
 	if d.Model.Can.Servers == nil {
 		return load()
 	}
-	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Dir, load)
+	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Claim, d.Dir, load)
 }
 
 // rowsFile returns the name of the temporary file with the rows that a trainer has passed in one call. The Python

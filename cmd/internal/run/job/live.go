@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
+	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/env/python"
 	"focus/internal/blame"
@@ -30,6 +31,8 @@ type Live struct {
 	Model     *OpenModel
 	// Parser is the name of the parser. It is empty if the context manager has its own.
 	Parser string
+	// Claim is this process's right to write the run. It is nil before [Live.Run], and on a worker.
+	Claim *rundir.Claim
 
 	checker  sourceChecker
 	advisor  advisor

@@ -47,7 +47,7 @@ func TestABorrowedModelIsNotBound(t *testing.T) {
 
 func TestAModelRestoresTheLastWeightsOfARun(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, rundir.Weights{Version: "step-3", Checkpoint: "checkpoints/3"}.Write(dir))
+	require.NoError(t, rundir.Weights{Version: "step-3", Checkpoint: "checkpoints/3"}.Write(nil, dir))
 	m := scriptedModel()
 	require.False(t, m.hasLastWeights(dir))
 	require.NoError(t, m.restoreWeights(t.Context(), dir))
@@ -65,7 +65,7 @@ func TestAModelRecordsNewWeightsUnlessATrainerHasThem(t *testing.T) {
 			m := scriptedModel()
 			m.driven = c.driven
 			m.borrowed = c.borrowed
-			stop := m.followWeights(t.Context(), dir)
+			stop := m.followWeights(t.Context(), nil, dir)
 			synctest.Wait()
 			require.NoError(t, m.Can.LoadWeights(t.Context(), "", "step-1"))
 			require.NoError(t, stop())

@@ -110,6 +110,9 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	// a stop.
 	defer func() {
 		err = errors.Join(err, withStopDeadline(o.Stop, l.Close), l.python.Close())
+		if errors.Is(err, rundir.ErrTakenOver) {
+			return
+		}
 		lateErr := l.storeLastWarnings(ctx, &sum)
 		err = cmp.Or(err, lateErr)
 	}()
@@ -179,6 +182,10 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 		l.Plan.Warnings.Warn(notice.NoLocks, err.Error())
 	}
 	defer func() { err = errors.Join(err, held.Close()) }()
+	if err := l.takeOver(o); err != nil {
+		return sum, &OutputError{err}
+	}
+	defer func() { err = errors.Join(err, l.Claim.Close()) }()
 	workers := l.Plan.Workers
 	if err := workers.Open(ctx, l, o.Out); err != nil {
 		return sum, &RefusedError{err}
@@ -192,7 +199,7 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err != nil {
 		return sum, &OutputError{errors.Join(err, workers.Close(false))}
 	}
-	unfollow := l.Model.followWeights(ctx, o.Out)
+	unfollow := l.Model.followWeights(ctx, l.Claim, o.Out)
 	sum, err = r.play(ctx)
 	err = cmp.Or(err, unfollow(), workers.Close(!sum.Stopped))
 	if r.writeErr != nil {
@@ -201,6 +208,19 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	report, verifyErr := verifyRun(r.files.Rows, o)
 	sum.Verified = report
 	return sum, errors.Join(err, verifyErr)
+}
+
+// takeOver makes this process the only writer of the run in the output folder.
+func (l *Live) takeOver(o Options) (err error) {
+	// A run may have begun there while this job opened. A job that is refused must not stop it.
+	if !o.Resume && !o.Replace {
+		if err := rundir.CheckOut(o.Out); err != nil {
+			return err
+		}
+	}
+	l.Claim, err = rundir.TakeOver(o.Out)
+	l.store.claim = l.Claim
+	return err
 }
 
 // verifyRun checks the files of the run. The report is zero if a stop has left no time for that.

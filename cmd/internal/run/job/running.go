@@ -18,6 +18,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/notice"
 	"focus/internal/replies"
+	"focus/internal/stalefile"
 	"focus/rollout"
 )
 
@@ -164,7 +165,6 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{}) error {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
-	enc := json.NewEncoder(r.files.Metrics)
 	for n, last := 0, false; ; n++ {
 		select {
 		case <-tick.C:
@@ -172,6 +172,9 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 			return r.log.Err()
 		case <-done:
 			last = true
+		}
+		if err := r.live.Claim.Check(); err != nil {
+			return err
 		}
 		p := r.progress()
 		if r.Report != nil {
@@ -185,7 +188,8 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 		if last && !r.Evaluates {
 			r.live.advisor.warnOfShapes(p, 1)
 		}
-		if err := r.live.StoreWarnings(ctx, r.Out); err != nil {
+		// The warnings and the metrics hold no rows. So a stale handle, which passes, only puts them off to the next round.
+		if err := r.live.kept.write(r.live.Claim, r.Out, r.live.Warnings(ctx)); err != nil && !stalefile.Is(err) {
 			return err
 		}
 		if r.live.Plan.Warnings.Err() != nil {
@@ -197,7 +201,7 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 		if !last && (thinned || p.Turns < r.files.Before.Turns) {
 			continue
 		}
-		if err := enc.Encode(p); err != nil {
+		if err := json.NewEncoder(r.files.Metrics).Encode(p); err != nil && !stalefile.Is(err) {
 			return fmt.Errorf("write the metrics: %w", err)
 		}
 		if last {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,10 +21,19 @@ import (
 type runStore struct {
 	plan  *Plan
 	model *OpenModel
-	// disk is the file system of the rows and the log. Nil means the file system of the operating system.
-	disk dataset.FS
+	// claim is [Live].Claim. disk, if it is set, takes its place for the rows and the log.
+	claim *rundir.Claim
+	disk  dataset.FS
 	// predecessors has the folders of the unfinished earlier runs whose replies fit the job.
 	predecessors []string
+}
+
+// files returns the file system of the rows and the log.
+func (st *runStore) files() dataset.FS {
+	if st.disk != nil {
+		return st.disk
+	}
+	return st.claim
 }
 
 // openLog opens the log of replies. It refuses another model than the one in the log.
@@ -47,9 +55,8 @@ func (st *runStore) openLog(dir string) (*replies.Log, error) {
 	if st.plan.Driven() {
 		log.RotateBytes = st.plan.Config.Output.SizeLimit().Replies()
 	}
-	if st.disk != nil {
-		log.Create = func(path string) (io.WriteCloser, error) { return st.disk.Create(path) }
-	}
+	log.Create = func(path string) (io.WriteCloser, error) { return st.files().Create(path) }
+	log.Remove = st.files().Remove
 	// The log of replies names the weights with which the run began. Weights that `focus weights` has given the run
 	// since then do not count as another model.
 	updated := func(d replies.Difference) bool { return d.Part == "weights" && st.model.hasLastWeights(dir) }
@@ -62,7 +69,7 @@ func (st *runStore) openLog(dir string) (*replies.Log, error) {
 func (st *runStore) openFiles(dir string, md dataset.Metadata) (*rundir.Files, error) {
 	o := st.plan.Config.Output
 	return rundir.Open(dataset.Config{
-		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: st.disk,
+		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: st.files(),
 		Compression: o.Compression, LargeColumns: o.LargeColumns, ForgetTrees: st.plan.Driven(),
 	}, o.SizeLimit())
 }
@@ -74,11 +81,11 @@ func (st *runStore) continuesDriven(dir string, old rundir.File) error {
 	if now.TokenizerHash != old.Policy.TokenizerHash || now.TemplateHash != old.Policy.TemplateHash {
 		return otherModel(dir, "it has another tokenizer or chat template")
 	}
-	if err := rundir.ForgetLoading(dir); err != nil {
+	if err := rundir.ForgetLoading(st.claim, dir); err != nil {
 		return err
 	}
 	now.Model = old.Policy.Model // all files of a run name the model that it began with
-	return os.RemoveAll(filepath.Join(dir, rundir.RepliesName))
+	return rundir.DeleteReplies(st.claim, dir)
 }
 
 // sameCode refuses a job whose code has changed since the run in dir began. now has the hashes of the job's code, as

@@ -42,11 +42,11 @@ func (k *keptWarnings) merge(ctx context.Context, p *Plan) []notice.Warning {
 }
 
 // write stores the warnings with the run in dir, unless it has exactly these already.
-func (k *keptWarnings) write(dir string, all []notice.Warning) error {
+func (k *keptWarnings) write(claim *rundir.Claim, dir string, all []notice.Warning) error {
 	if slices.Equal(all, k.written) {
 		return nil
 	}
-	if err := rundir.WriteWarnings(dir, all); err != nil {
+	if err := rundir.WriteWarnings(claim, dir, all); err != nil {
 		return fmt.Errorf("write the warnings: %w", err)
 	}
 	k.written = all
@@ -65,10 +65,10 @@ func (l *Live) firstWarnings(ctx context.Context) []string {
 	return notice.Texts(slices.DeleteFunc(l.Warnings(ctx), func(w notice.Warning) bool { return w.Code == notice.CacheUnchecked }))
 }
 
-// StoreWarnings writes [Live.Warnings] to the folder of the run, if they have changed. Call it from one goroutine at a
-// time.
+// StoreWarnings writes [Live.Warnings] to the folder of a run that has ended, if they have changed. Call it from one
+// goroutine at a time.
 func (l *Live) StoreWarnings(ctx context.Context, dir string) error {
-	return l.kept.write(dir, l.Warnings(ctx))
+	return l.kept.write(nil, dir, l.Warnings(ctx))
 }
 
 // storeLastWarnings adds the warnings that came while the job was closed to the run and its summary. An example is a

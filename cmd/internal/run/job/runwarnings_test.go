@@ -64,7 +64,7 @@ func TestAFewRewardsMakeNoFixedHorizon(t *testing.T) {
 
 func TestKeptWarningsSurviveAResumeWithTheirNewerCounts(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, new(keptWarnings).write(dir, []notice.Warning{
+	require.NoError(t, new(keptWarnings).write(nil, dir, []notice.Warning{
 		{Code: notice.ReplyCut, Text: "2 replies are cut"},
 		{Code: notice.SandboxLeft, Text: "box 7 is left"},
 		{Code: notice.NoLocks, Text: "no locks"},

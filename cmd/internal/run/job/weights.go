@@ -32,7 +32,7 @@ func (m *OpenModel) hasLastWeights(dir string) bool {
 
 // followWeights loads each checkpoint that `focus weights` offers to the run in dir, and records each new version of
 // the policy's weights, until stop is called.
-func (m *OpenModel) followWeights(ctx context.Context, dir string) (stop func() error) {
+func (m *OpenModel) followWeights(ctx context.Context, claim *rundir.Claim, dir string) (stop func() error) {
 	if m.Can.LoadWeights == nil || m.driven || m.borrowed { // a trainer decides on the weights, or the policy cannot load any
 		return func() error { return nil }
 	}
@@ -44,19 +44,21 @@ func (m *OpenModel) followWeights(ctx context.Context, dir string) (stop func() 
 			return err
 		}
 		recorded = w.Version
-		return w.Write(dir)
+		return w.Write(claim, dir)
 	}
 	go func() {
 		var err error
 		for tick := time.Tick(200 * time.Millisecond); ctx.Err() == nil; {
 			select {
 			case <-tick:
-				err = cmp.Or(err, rundir.TakeOffers(dir, load))
+				if claim.Check() == nil { // otherwise the offers are for the process that has the run now
+					err = cmp.Or(err, rundir.TakeOffers(dir, load))
+				}
 			case <-ctx.Done():
 			}
 			if now := m.Policy.Version(); now != recorded {
 				recorded = now
-				err = cmp.Or(err, rundir.Weights{Version: now}.Write(dir))
+				err = cmp.Or(err, rundir.Weights{Version: now}.Write(claim, dir))
 			}
 		}
 		ended <- err

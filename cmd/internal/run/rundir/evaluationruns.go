@@ -87,16 +87,17 @@ func (e *EvaluationRuns) deleteBeyond(dir string, room int64) error {
 
 // filesOfEvaluation adds the files that a new run in the same folder would take over or delete.
 var filesOfEvaluation = slices.Concat([]string{
-	lockName, UnreproducedName, dataset.ManifestName + ".tmp", "shards/*-??????.arrows.tmp",
+	lockName, UnreproducedName, dataset.ManifestName + ".tmp", "shards/*-??????.arrows.tmp", claimPrefix + "*/*",
 }, filesOfRun)
 
 // deleteEvaluation leaves the files of the user, such as an export, and the folders that have them.
 func deleteEvaluation(folder string) error {
-	if err := deleteMatches(folder, filesOfEvaluation); err != nil {
+	if err := deleteMatches(nil, folder, filesOfEvaluation); err != nil {
 		return err
 	}
+	claims, _ := fs.Glob(os.DirFS(folder), claimPrefix+"*") // only a malformed pattern fails
 	ofSources, err := fs.Glob(os.DirFS(folder), SessionsName+"/[0-9]*")
-	for _, name := range slices.Concat(ofSources, []string{SessionsName, "shards", "unplayed", "seconds", RepliesName, picture.Folder, picture.ColumnFolder, "."}) {
+	for _, name := range slices.Concat(ofSources, claims, []string{SessionsName, "shards", "unplayed", "seconds", RepliesName, picture.Folder, picture.ColumnFolder, "."}) {
 		path := filepath.Join(folder, name)
 		if entries, unread := os.ReadDir(path); unread == nil && len(entries) == 0 {
 			err = errors.Join(err, os.Remove(path))

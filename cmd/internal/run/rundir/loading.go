@@ -2,19 +2,21 @@ package rundir
 
 import (
 	"errors"
-	"os"
+	"io/fs"
 	"path/filepath"
+
+	"focus/internal/stalefile"
 )
 
 // loadingName is a file that exists while servers load the weights that it names.
 const loadingName = "loading.json"
 
 // Loading calls load. If the process dies meanwhile, [FinishLoading] finds the weights.
-func (w Weights) Loading(dir string, load func() error) error {
-	if err := w.write(filepath.Join(dir, loadingName)); err != nil {
+func (w Weights) Loading(claim *Claim, dir string, load func() error) error {
+	if err := w.write(claim, filepath.Join(dir, loadingName)); err != nil {
 		return err
 	}
-	return errors.Join(load(), ForgetLoading(dir))
+	return errors.Join(load(), ForgetLoading(claim, dir))
 }
 
 // FinishLoading calls load if a process has died in [Weights.Loading]. It does not change the run.
@@ -27,4 +29,10 @@ func FinishLoading(dir string, load func(Weights) error) error {
 }
 
 // ForgetLoading notes that no server waits for weights.
-func ForgetLoading(dir string) error { return os.RemoveAll(filepath.Join(dir, loadingName)) }
+func ForgetLoading(claim *Claim, dir string) error {
+	err := stalefile.Retry(func() error { return claim.Remove(filepath.Join(dir, loadingName)) })
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}

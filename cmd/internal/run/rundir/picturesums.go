@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"focus/internal/stalefile"
 	"focus/rollout"
 )
 
@@ -18,6 +19,14 @@ const pictureSumsName = "picture_sums.bin"
 // SamePictures reports whether the task with a number has the pictures that it had earlier in the run in dir.
 // The first call for a number keeps them.
 func SamePictures(dir string, task int, messages []rollout.Message) (same bool, err error) {
+	err = stalefile.Retry(func() (err error) {
+		same, err = samePictures(dir, task, messages)
+		return err
+	})
+	return same, err
+}
+
+func samePictures(dir string, task int, messages []rollout.Message) (same bool, err error) {
 	h := sha256.New()
 	for _, m := range messages {
 		for _, p := range m.Pictures {

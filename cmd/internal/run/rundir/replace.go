@@ -48,7 +48,7 @@ func isRun(dir string) error {
 }
 
 // Delete deletes the files of the run in dir. It leaves all other files. The folder is locked.
-func Delete(dir string) error {
+func Delete(claim *Claim, dir string) error {
 	if err := CheckOut(dir); !errors.Is(err, dataset.ErrHoldsRun) {
 		return err
 	}
@@ -58,20 +58,29 @@ func Delete(dir string) error {
 	if err := new(EvaluationRuns).deleteBeyond(dir, 0); err != nil {
 		return fmt.Errorf("replace %s: %w", dir, err)
 	}
-	if err := deleteMatches(dir, filesOfRun); err != nil {
+	if err := deleteMatches(claim, dir, filesOfRun); err != nil {
 		return fmt.Errorf("replace %s: %w", dir, err)
 	}
 	return nil
 }
 
-func deleteMatches(dir string, patterns []string) error {
+// DeleteReplies deletes the log of replies of the run in dir.
+func DeleteReplies(claim *Claim, dir string) error {
+	if err := deleteMatches(claim, dir, []string{RepliesName + "/*.log"}); err != nil {
+		return err
+	}
+	_ = os.Remove(filepath.Join(dir, RepliesName)) // there may be none, or it has files of the user
+	return nil
+}
+
+func deleteMatches(claim *Claim, dir string, patterns []string) error {
 	for _, pattern := range patterns {
 		names, err := fs.Glob(os.DirFS(dir), pattern)
 		if err != nil {
 			return err
 		}
 		for _, name := range names {
-			if err := os.Remove(filepath.Join(dir, name)); err != nil {
+			if err := claim.Remove(filepath.Join(dir, name)); err != nil {
 				return err
 			}
 		}

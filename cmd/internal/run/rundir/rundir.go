@@ -1,5 +1,3 @@
-// Package rundir reads and writes the folder of a run: its lock, run.json, metrics.jsonl, the log of
-// replies and the rows. A run can be continued after a kill between any two of its writes.
 package rundir
 
 import (

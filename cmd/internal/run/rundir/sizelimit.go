@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"focus/dataset"
+	"focus/internal/stalefile"
 )
 
 // SizeLimit is the size limit of a run's folder in bytes, or 0 for no limit. Closed shards get 11/16 of it, the two
@@ -48,6 +49,19 @@ type logFile struct {
 }
 
 func (l *logFile) Write(b []byte) (n int, err error) {
+	err = stalefile.Retry(func() error {
+		more, err := l.writeOnce(b[n:])
+		n += more
+		if stalefile.Is(err) {
+			_ = l.Close() // the handle is stale, so this fails too
+			l.f = nil
+		}
+		return err
+	})
+	return n, err
+}
+
+func (l *logFile) writeOnce(b []byte) (n int, err error) {
 	if l.f == nil {
 		l.f, err = os.OpenFile(l.path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o644)
 		if err != nil {
@@ -81,5 +95,8 @@ func (l *logFile) Close() error {
 	if l.f == nil {
 		return nil
 	}
-	return l.f.Close()
+	if err := l.f.Close(); !stalefile.Is(err) {
+		return err
+	}
+	return nil // the last lines may be lost, but a log holds no rows
 }

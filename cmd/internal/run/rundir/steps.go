@@ -95,6 +95,9 @@ func ReadTraining(dir string, last Training) (Training, error) {
 }
 
 func (t *Training) add(s Step) {
+	if n := len(t.Steps); n > 0 && s.Life < t.Steps[n-1].Life {
+		return // a process wrote it after another one had taken over the run, so it rolls nothing back
+	}
 	s.Number = s.Updates + 1
 	if n := len(t.Steps); n > 0 {
 		last := t.Steps[n-1]

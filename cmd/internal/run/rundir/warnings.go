@@ -33,10 +33,10 @@ func ReadWarnings(dir string, f File) ([]notice.Warning, error) {
 }
 
 // WriteWarnings replaces the warnings of a run.
-func WriteWarnings(dir string, all []notice.Warning) error {
+func WriteWarnings(claim *Claim, dir string, all []notice.Warning) error {
 	text, err := json.MarshalIndent(append([]notice.Warning{}, all...), "", "  ")
 	if err != nil {
 		return err
 	}
-	return dataset.WriteFile(nil, filepath.Join(dir, warningsName), append(text, '\n'))
+	return dataset.WriteFile(claim, filepath.Join(dir, warningsName), append(text, '\n'))
 }

@@ -47,14 +47,16 @@ func readWeights(path string) (w Weights, err error) {
 }
 
 // Write records the weights in the run.
-func (w Weights) Write(dir string) error { return w.write(filepath.Join(dir, weightsName)) }
+func (w Weights) Write(claim *Claim, dir string) error {
+	return w.write(claim, filepath.Join(dir, weightsName))
+}
 
-func (w Weights) write(path string) error {
+func (w Weights) write(claim *Claim, path string) error {
 	text, err := json.Marshal(w)
 	if err != nil {
 		return err
 	}
-	return dataset.WriteFile(nil, path, text)
+	return dataset.WriteFile(claim, path, text)
 }
 
 // Offer asks the process that writes the run in dir to load the weights, and waits for its answer.
@@ -68,7 +70,7 @@ func (w Weights) Offer(ctx context.Context, dir string) error {
 		_ = os.Remove(offer)
 		_ = os.Remove(offer + answerSuffix)
 	}()
-	if err := w.write(offer); err != nil {
+	if err := w.write(nil, offer); err != nil {
 		return err
 	}
 	for tick := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-tick {

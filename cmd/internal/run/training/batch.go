@@ -134,6 +134,9 @@ func (s *Session) Batch(ctx context.Context, n int) (*Batch, error) {
 func (s *Session) record(step rundir.Step) error {
 	s.recording.Lock()
 	defer s.recording.Unlock()
+	if err := s.run.Claim.Check(); err != nil {
+		return err
+	}
 	step.Bound = tally.Bound{} // its advice would fill the file
 	step.TrainerStep = s.cfg.trainerStep(step.Version)
 	if err := step.AppendTo(s.run.Dir, s.run.Plan.Config.Output.SizeLimit()); err != nil {

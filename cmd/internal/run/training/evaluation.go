@@ -42,6 +42,9 @@ func evaluatedMetrics(count *tally.Tally, groups []*group) metrics {
 
 // WithEvaluationFolder calls play with a new folder in the run. Call it within [Session.WithPolicy].
 func (s *Session) WithEvaluationFolder(play func(dir string) error) error {
+	if err := s.run.Claim.Check(); err != nil {
+		return err
+	}
 	return s.evaluations.With(s.run.Dir, s.run.Plan.Config.Output.SizeLimit(), play)
 }
 
@@ -50,6 +53,9 @@ func (s *Session) WithEvaluationFolder(play func(dir string) error) error {
 func (s *Session) RecordEvaluation(e rundir.Evaluation) error {
 	s.recording.Lock()
 	defer s.recording.Unlock()
+	if err := s.run.Claim.Check(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	e.Life, e.Updates = s.life.Number, s.schedule.updates
 	e.Version, e.After = s.weights.Version, s.lastTree

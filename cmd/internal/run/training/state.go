@@ -93,7 +93,7 @@ func (s *Session) Restore(ctx context.Context, st State) error {
 		}
 		// The number is part of each new draw, so no task gets the seeds that it had before the rollback.
 		s.life.Number = max(s.life.Number, st.Life) + 1
-		err = s.life.write(s.run.Dir)
+		err = s.life.write(s.run)
 		if err != nil {
 			return
 		}
@@ -221,23 +221,23 @@ func nextLife(run job.Driven) (life, error) {
 		return l, fmt.Errorf("read %s: %w", rundir.TrainingName, err)
 	}
 	l.Number++
-	return l, l.write(run.Dir)
+	return l, l.write(run)
 }
 
 // move notes in the file of the run that the weights may change from here on.
-func (l *life) move(dir string) error {
+func (l *life) move(run job.Driven) error {
 	if l.Moved {
-		return nil
+		return run.Claim.Check() // the servers may belong to another process by now
 	}
-	err := life{l.Number, l.First, true}.write(dir)
+	err := life{l.Number, l.First, true}.write(run)
 	l.Moved = err == nil
 	return err
 }
 
-func (l life) write(dir string) error {
+func (l life) write(run job.Driven) error {
 	b, err := json.Marshal(l)
 	if err != nil {
 		return err
 	}
-	return dataset.WriteFile(nil, filepath.Join(dir, rundir.TrainingName), b)
+	return dataset.WriteFile(run.Claim, filepath.Join(run.Dir, rundir.TrainingName), b)
 }

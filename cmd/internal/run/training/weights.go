@@ -156,7 +156,7 @@ func (s *Session) beginMove(ctx context.Context) error {
 		}
 		// The run's file is written first. If the process dies during the update, the next one knows that
 		// the servers may have other weights.
-		refusal = s.life.move(s.run.Dir)
+		refusal = s.life.move(s.run)
 		s.weights.moving = refusal == nil
 		return true
 	})
