@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,7 +46,11 @@ func refused(err error) error {
 
 // Main runs the command line of this process and exits.
 func Main(r *job.Registry) {
-	heapgoal.Start()
+	if len(os.Args) > 1 && slices.Contains([]string{"inspect", "export", "view"}, os.Args[1]) {
+		heapgoal.StartReader()
+	} else {
+		heapgoal.Start()
+	}
 	secret.Withhold(jobKeyVariable, viewKeyVariable, queue.TokenVariable)
 	os.Exit(Run(context.Background(), r, os.Args[1:], os.Stdout, os.Stderr))
 }

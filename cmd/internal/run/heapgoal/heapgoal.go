@@ -14,6 +14,8 @@ import (
 const (
 	// minGrowth is how far the heap may always grow.
 	minGrowth = 64 << 20
+	// readerGrowth takes its place in a reader.
+	readerGrowth = 24 << 20
 	// extraGrowth is how far it may grow if that saves collections with many pointers to follow.
 	extraGrowth = 80 << 20
 	// modestHeap is the size up to which such a heap may grow further than that.
@@ -23,24 +25,33 @@ const (
 )
 
 // Start sets the goal after each collection from now on, unless the user has set GOGC or GOMEMLIMIT.
-func Start() {
+func Start() { rule(goal).start() }
+
+// StartReader is [Start] for a process that only reads runs. It keeps little and nobody's GPUs wait for it, so the
+// room of a job would be most of its memory.
+func StartReader() { rule(readerGoal).start() }
+
+// rule returns the size of the heap at the end of the next collection.
+type rule func(live, scanned uint64) uint64
+
+func (r rule) start() {
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
-		adjust(0)
+		r.adjust(0)
 	}
 }
 
 // adjust sets the next goal. peak is the highest sum of goal and overhead so far.
-func adjust(peak uint64) {
+func (r rule) adjust(peak uint64) {
 	live := size("/gc/heap/live")
 	stacks := size("/gc/scan/stack")
 	runtimeBytes := overhead()
 	gaps := size("/memory/classes/heap/unused")
-	objects := besideGaps(goal(live, size("/gc/scan/total")), live, gaps)
+	objects := besideGaps(r(live, size("/gc/scan/total")), live, gaps)
 	peak = max(peak, objects+runtimeBytes) // to stay below an earlier peak would only cost time
 	debug.SetGCPercent(int(min(maxPercent, 100*(peak+gaps-runtimeBytes-live)/max(1, live+stacks))))
 	// Rows do not fit into the gaps that turns leave. At this limit, Go returns free pages to the system.
 	debug.SetMemoryLimit(int64(peak + peak/16))
-	runtime.AddCleanup(new(*byte), adjust, peak) // the next collection frees it
+	runtime.AddCleanup(new(*byte), r.adjust, peak) // the next collection frees it
 }
 
 // goal returns the size of the heap at the end of the next collection. The time of one grows with the
@@ -49,6 +60,8 @@ func goal(live, scanned uint64) uint64 {
 	extra := max(live+extraGrowth, modestHeap) - live
 	return live + max(minGrowth, min(extra, 3*scanned), live/4, scanned/2)
 }
+
+func readerGoal(live, _ uint64) uint64 { return live + max(readerGrowth, live/4) }
 
 // besideGaps lowers a goal by the gaps between objects, which the overhead counts already. New turns fill most of
 // them. Rows do not, so half of the growth always remains.
