@@ -41,7 +41,9 @@ def make_run(folder: Path, rollouts: int) -> Path:
     if manifest.exists() and json.loads(manifest.read_text())["state"] == "complete":
         return run
     tasks = folder / f"{rollouts}.jsonl"
-    tasks.write_text("".join(json.dumps({"prompt": f"{i} + 1?", "answer": i + 1}) + "\n" for i in range(rollouts // GROUP)))
+    tasks.write_text(
+        "".join(json.dumps({"prompt": f"{i} + 1?", "answer": i + 1}) + "\n" for i in range(rollouts // GROUP))
+    )
     with fake_server("--reply=chain:4") as url:
         keys = {
             "tasks": str(tasks),
@@ -80,7 +82,9 @@ def viewer(run: Path) -> Iterator[tuple[int, Callable[[str], str]]]:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     opener.addheaders = [("Authorization", f"Bearer {key}")]
     command = [FOCUS, "view", str(run), "--addr=127.0.0.1:0"]
-    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env=os.environ | {"FOCUS_VIEW_KEY": key}) as process:
+    with subprocess.Popen(
+        command, stderr=subprocess.PIPE, text=True, env=os.environ | {"FOCUS_VIEW_KEY": key}
+    ) as process:
         assert process.stderr
         try:
             address = next(found[0] for line in process.stderr if (found := re.search(r"http://127.0.0.1:\d+", line)))
@@ -150,7 +154,9 @@ def report(name: str, young: Path, old: Path, further: int) -> bool:
         cost = (after - before) * 1e6 / further
         holds = cost <= floor.per_rollout
         verdict = f"{cost:.0f} bytes for each further rollout (floor {floor.per_rollout})"
-    print(f"{name + ', ' + floor.unit:24}{before:10.1f}{after:10.1f}   {verdict}{'' if holds else ', missed'}", flush=True)
+    print(
+        f"{name + ', ' + floor.unit:24}{before:10.1f}{after:10.1f}   {verdict}{'' if holds else ', missed'}", flush=True
+    )
     return holds
 
 
@@ -159,7 +165,9 @@ def main() -> None:
     parser.add_argument("folder", type=Path, help="where the runs are kept; a later call uses them again")
     parser.add_argument("--rollouts", type=int, default=20_000, help="those of the young run")
     parser.add_argument("--only", nargs="*", choices=FLOORS, default=list(FLOORS))
-    parser.add_argument("--check", action="store_true", help="fail if a floor is missed; small runs are too noisy for it")
+    parser.add_argument(
+        "--check", action="store_true", help="fail if a floor is missed; small runs are too noisy for it"
+    )
     args = parser.parse_args()
     folder = args.folder.resolve()
     folder.mkdir(parents=True, exist_ok=True)
