@@ -24,6 +24,12 @@ class Run(TypedDict, total=False):
     """Stops the job after this many failed rollouts in a row. Default: twice `run.concurrency`. Without that key
     it is 512, or twice the rollouts in flight if that is more. Under the default, the failures must also come
     from four groups. A negative number means never."""
+    log_format: _forms.Text
+    """The format of standard error: text, or json with times and levels. Workers ignore it. The flag --log-format
+    takes precedence. Default text."""
+    metrics: _forms.Text
+    """The host:port at which the job serves /metrics for Prometheus and /healthz, such as ":9464". They need no
+    key. Workers and evaluations ignore it. The flag --metrics takes precedence. Default: none."""
     outage_wait: _forms.Text
     """How long a server that is gone is waited for, such as 1h. Then the job stops. Default 15m. With a negative
     time nothing is waited for, and the groups that lost a rollout to an outage are written with their failed

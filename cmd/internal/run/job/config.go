@@ -125,6 +125,12 @@ type Run struct {
 	// coordinator of the run. Default: your source files, the files that they name in quotes, and what lies beside a
 	// reward's command.
 	Files config.Paths `yaml:"files"`
+	// Metrics is the host:port at which the job serves /metrics for Prometheus and /healthz, such as ":9464". They need
+	// no key. Workers and evaluations ignore it. The flag --metrics takes precedence. Default: none.
+	Metrics string `yaml:"metrics"`
+	// LogFormat is the format of standard error: text, or json with times and levels. Workers ignore it. The flag
+	// --log-format takes precedence. Default text.
+	LogFormat LogFormat `yaml:"log_format"`
 }
 
 // Output says where the files are written and how large they are.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/internal/blame"
 	"focus/internal/notice"
@@ -32,6 +33,8 @@ type Options struct {
 	Opened func(*Live) error
 	// Stop can be closed to stop the job: no new task starts.
 	Stop <-chan struct{}
+	// Began is called before the first task, with the counts from before the run was resumed. It may be nil.
+	Began func(before tally.Tally)
 	// Report is called about once a second, and once at the end. It may be nil.
 	Report func(rundir.Progress)
 	// Evaluates leaves out the warnings about training and about counts, which an evaluation gives in its own words.

@@ -74,6 +74,9 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	r.timeAccount.earlier = r.count.Tally().Seconds
 	c.FlushAfter = r.sealEvery
 	r.outageWait = c.OutageWait
+	if r.Began != nil {
+		r.Began(r.count.Tally())
+	}
 	done := make(chan struct{})
 	reporter, ctx := errgroup.WithContext(ctx)
 	ctx, stop := context.WithCancel(ctx)

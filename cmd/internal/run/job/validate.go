@@ -35,7 +35,7 @@ func (c Config) Validate() error {
 	if err := c.Output.Compression.Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("output.%v", err))
 	}
-	errs = append(errs, c.checkNotTooLarge())
+	errs = append(errs, c.checkNotTooLarge(), c.Run.checkMonitoring())
 	if c.Run.Drain < 0 {
 		errs = append(errs, fmt.Errorf("run.drain: %s is less than 0; to stop at once, use 1ms", c.Run.Drain))
 	}
