@@ -102,6 +102,7 @@ class JobReply(TypedDict):
     branches: bool
     policy: PolicyDescription
     objects: NotRequired[bool]
+    log_format: NotRequired[str]
 
 # internal/notice.Warning, which Go writes.
 class JobWarning(TypedDict):

@@ -15,6 +15,7 @@ The trainer decides which group is too stale.
 from __future__ import annotations
 
 import functools
+import json
 import math
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -187,7 +188,7 @@ class Stream:
             if not self._unscored:
                 self._submitted_before_unscored = self._submitted
             self._unscored += 1
-            self._failed.append(group.figures)
+            self._failed.append(json.dumps(json.loads(group.figures) | {"failed": True}))
             # Groups that fail end first, so those that were open at the first failure must have had their chance.
             oldest_open = next((other for other in self._threads if other != number), math.inf)
             if self._unscored >= MAX_UNSCORED and oldest_open > self._submitted_before_unscored:

@@ -171,6 +171,7 @@ class Training:
         ]
         failed = [log["focus/groups"] - len(names) for log, names in zip(self.logs, of_steps, strict=True)]
         self.assertEqual(sum(failed), int(self.scene.fails), "a failed group counts in exactly one step")
+        self.assertEqual([log["focus/dropped/failed"] for log in self.logs], failed)
         for step, log in enumerate(self.logs):
             rows = self.rows_of(of_steps[step])
             rollouts = {(row["group_id"], row["rollout_id"]) for row in rows}

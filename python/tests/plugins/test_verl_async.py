@@ -59,6 +59,7 @@ class StreamTest(VerlTrainerTest):
         self.assertEqual({group.versions for group in groups}, {(5, 5)})
         metrics = stream.step_metrics([groups[1].figures], [], [], 5)
         self.assertEqual(metrics["focus/groups"], 4, "the step has the failed groups too")
+        self.assertEqual(metrics["focus/dropped/failed"], 3)
 
     def test_groups_that_fail_at_once_do_not_outvote_a_slow_one(self):
         stream, may_end = self.stream(), threading.Event()

@@ -237,7 +237,9 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 	s.addSeconds(&b.Step, groups, began)
 	s.warnOfCost(groups)
 	b.Dropped = s.dropped.reasons
-	s.dropped = dropCounts{}
+	s.closeDrops(s.dropped)
+	s.totals.addStep(groups, b.Updates, b.Bound)
+	s.totals.Waited += b.Metrics["wait_s"]
 	for _, g := range groups {
 		if g.call == nil { // the trainer sends its own rows again itself
 			pending = append(pending, g.pendingTask)

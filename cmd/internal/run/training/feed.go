@@ -125,7 +125,7 @@ func (s *Session) Took(finished engine.Group) error {
 			s.dropped.note(r.tree, rundir.RolledBack)
 		case !slices.Contains(s.schedule.groups, g):
 			// An update has taken it out of the schedule while it played, and has requeued its task.
-			s.dropped.addStale(r)
+			s.dropped.addExpired(r)
 		case r.dropReason != "":
 			// No row has an advantage, for example because the filter drops groups with equal rewards. The task
 			// is not requeued, since it would likely end the same way. Its place goes to the next task of its source.

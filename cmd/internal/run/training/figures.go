@@ -30,6 +30,9 @@ type figures struct {
 	ZeroSpread bool        `json:"zero_spread,omitempty"`
 	// HandOver is the seconds from the last reward of the group to its delivery.
 	HandOver float64 `json:"hand_over"`
+	// Failed is added by a trainer that could not train the group. It is no field of the request for the step, because
+	// earlier releases refuse unknown fields there.
+	Failed bool `json:"failed,omitempty"`
 }
 
 // PlayGroup plays one row as [Session.PlayAcrossUpdates] does, but records no step. The batch has the figures of the
@@ -88,6 +91,7 @@ func groupsOfFigures(field string, texts []string) (groups []*group, err error) 
 			return nil, fmt.Errorf("%s: group %d has %.40q, which are no figures: pass the text that came with the group", field, i, text)
 		}
 		r := &result{source: f.Source, tree: f.Tree, count: f.Count, lengths: f.Lengths, truncated: f.Truncated, zeroSpread: f.ZeroSpread, handOver: f.HandOver}
+		r.failedInTrainer = f.Failed
 		groups = append(groups, &group{admittedAt: f.Version, result: r})
 	}
 	return groups, nil
@@ -126,10 +130,10 @@ func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64
 	var step rundir.Step
 	logged := metrics{}
 	s.change(func() {
-		step = s.trainedStep(trained, withDropped(s.dropped, dropped, filtered), t.Version)
+		step = s.trainedStep(trained, withDropped(s.dropped, trained, dropped, filtered), t.Version)
 		logged.addAll("", step.Metrics)
 		for _, source := range sourcesOf(slices.Concat(trained, dropped, filtered)) {
-			drops := withDropped(dropCounts{}, ofSource(dropped, source), ofSource(filtered, source))
+			drops := withDropped(dropCounts{}, ofSource(trained, source), ofSource(dropped, source), ofSource(filtered, source))
 			logged.addAll(source+"/", s.trainedMetrics(ofSource(trained, source), drops, t.Version))
 		}
 		s.warnOfCost(trained)
@@ -141,7 +145,7 @@ func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64
 
 // trainedStep returns the line of a step, and begins to count for the next one. The caller holds the lock.
 func (s *Session) trainedStep(trained []*group, drops dropCounts, version int) rundir.Step {
-	s.dropped = dropCounts{}
+	s.closeDrops(drops)
 	step := rundir.Step{
 		Life: s.life.Number, Updates: s.schedule.updates, Version: rollout.PolicyVersion(strconv.Itoa(version)),
 		Metrics: s.trainedMetrics(trained, drops, version),
@@ -149,6 +153,7 @@ func (s *Session) trainedStep(trained []*group, drops dropCounts, version int) r
 	}
 	step.Bound = s.takeBound(accountOf(trained))
 	metrics(step.Metrics).bound(step.Bound)
+	s.totals.addStep(trained, version, step.Bound)
 	return step
 }
 
@@ -180,7 +185,14 @@ func (m metrics) staleShare(prefix string) {
 	}
 }
 
-func withDropped(d dropCounts, stale, filtered []*group) dropCounts {
+// withDropped adds the groups that the trainer has dropped. It lists the failed ones among the trained, whose counts
+// therefore have their rollouts.
+func withDropped(d dropCounts, trained, stale, filtered []*group) dropCounts {
+	for _, g := range trained {
+		if g.result.failedInTrainer {
+			d.addFailed(g.result.source)
+		}
+	}
 	for _, g := range stale {
 		d.addStale(g.result)
 	}

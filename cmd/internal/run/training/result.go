@@ -32,6 +32,8 @@ type result struct {
 	outcome    job.Outcome
 	// dropReason says why no row can be trained. It is empty if one can.
 	dropReason string
+	// failedInTrainer says that a trainer has reported the group with a step, although it could not train it.
+	failedInTrainer bool
 	// openLength is the length so far of a rollout whose last row has not come.
 	openLength int
 }
@@ -120,6 +122,24 @@ func (d *dropCounts) addStale(r *result) {
 		d.stale++
 		d.lengths = append(d.lengths, r.lengths...)
 	}
+}
+
+// addFailed counts a failed group, and nothing about its rollouts.
+func (d *dropCounts) addFailed(source string) {
+	for _, d := range d.countsFor(source) {
+		d.failed++
+	}
+}
+
+// addExpired counts a group that has ended after an update had replaced it. The engine holds a failed group back for a
+// while, so such a group can be late although its rollouts were short.
+func (d *dropCounts) addExpired(r *result) {
+	if r.dropReason == "" || r.zeroSpread {
+		d.addStale(r)
+		return
+	}
+	d.note(r.tree, r.dropReason)
+	d.addFailed(r.source)
 }
 
 // addFiltered counts a group that a trainer has dropped for its equal rewards.

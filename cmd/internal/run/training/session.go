@@ -92,6 +92,8 @@ type Session struct {
 	dropped dropCounts
 	// spent has what the job did since then.
 	spent tally.Spent
+	// totals has the steps of this process, and the groups that were dropped before the last one.
+	totals Totals
 	// lastTree is a tree of the last batch.
 	lastTree rollout.TreeID
 	// restoredTree is [State].Last of the state that was loaded last.
@@ -202,6 +204,8 @@ type Description struct {
 	Policy   policy.Description `json:"policy"`
 	// Objects says that code of the job runs in the Python process that has started it.
 	Objects bool `json:"objects,omitempty"`
+	// LogFormat is json if the trainer should print its warnings about the job as JSON too.
+	LogFormat string `json:"log_format,omitempty"`
 }
 
 // Describe waits until the job has begun, and describes it.
@@ -212,6 +216,7 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 			Dir: r.Dir, Tasks: r.Schedule.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version,
 			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.ContextKinds(),
 			Rollouts: r.Algorithm.Strategy.Rollouts, Branches: r.Algorithm.Strategy.Inner(), Policy: r.Model.Can.Description, Objects: r.Plan.Caller != nil,
+			LogFormat: string(c.Run.LogFormat),
 		}
 		return true
 	})

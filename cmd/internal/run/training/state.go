@@ -120,7 +120,7 @@ func (s *Session) Restore(ctx context.Context, st State) error {
 // rollBackGroups keeps the groups since the last batch out of the metrics of the next, which has other weights.
 func (s *Session) rollBackGroups() {
 	before := s.dropped
-	s.dropped = dropCounts{}
+	s.closeDrops(before)
 	for tree := range before.reasons {
 		s.dropped.note(tree, rundir.RolledBack)
 	}
