@@ -30,7 +30,7 @@ var layers = [][]string{
 	{"cmd/internal/run/method"},
 	{"cmd/internal/run/job"},
 	{"cmd/internal/run/training", "cmd/internal/run/cluster"},
-	{"cmd/internal/run/jobapi"},
+	{"cmd/internal/run/jobapi", "cmd/internal/run/metrics"},
 	{"cmd/internal/bench", "cmd/internal/manual", "cmd/internal/messagetypes", "cmd/internal/doctor", "cmd/internal/evaluate", "cmd/internal/export", "cmd/internal/kinds", "cmd/internal/serve", "cmd/internal/view"},
 	{"cmd/internal/cli"},
 	{"cmd"},

@@ -38,12 +38,14 @@ func (s *session) status(ctx context.Context) status {
 // reportAll reports to the owner and takes its orders. A worker that is cut off gives up its share, which goes
 // to others. In a training it also pauses, because the weights may change.
 func (s *session) reportAll(ctx context.Context) {
+	defer s.showActivity(Activity{})
 	lease := s.welcome.Lease
 	for heard, wait := time.Now(), time.Duration(0); sleep(ctx, wait, s.news); {
 		now := s.status(ctx)
 		soon, cancel := context.WithTimeout(ctx, lease/4)
 		got, err := callReport.Ask(soon, s.queue, now)
 		cancel()
+		s.showActivity(Activity{Answered: err == nil, Up: now.State == stateUp, Progress: now.Progress})
 		if errors.Is(err, queue.ErrNotServed) {
 			s.lookForEnd(ctx)
 		}

@@ -45,6 +45,8 @@ type WorkerConfig struct {
 	Notice io.Writer
 	// Warnings receives the warnings of the worker and of its jobs. It can be nil.
 	Warnings *notice.Channel
+	// Watch is told what the worker does, at least once a second while it has a coordinator. It can be nil.
+	Watch func(Activity)
 }
 
 // Worked counts what a worker has done.
