@@ -75,9 +75,10 @@ func (j Job) run(ctx context.Context, dir string, log io.Writer) (dataset.Report
 	if err != nil {
 		return dataset.Report{}, err
 	}
+	log = cli.InFormat(log, plan.Config.Run.LogFormat, secret.Of(ctx))
 	plan.Notice = log
 	cli.ShowWarnings(log, plan.Warnings)
-	sum, err := plan.Run(ctx, job.Options{Out: dir, Reuse: j.Reuse})
+	sum, err := cli.RunWithMetrics(ctx, plan, job.Options{Out: dir, Reuse: j.Reuse}, log)
 	advice := fmt.Sprintf("Choose another folder. With Job.Reuse = %q, the new run takes the replies of this one", plan.Out(dir))
 	switch {
 	case errors.Is(err, dataset.ErrHoldsRun):

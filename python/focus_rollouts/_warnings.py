@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import datetime
 import json
+import sys
 import warnings
 from typing import TYPE_CHECKING, Protocol
 
 from ._wire import JobError, request
 
 if TYPE_CHECKING:
-    from ._messages import WarningReply, WarningRequest
+    from ._messages import JobReply, WarningReply, WarningRequest
 
 
 class _Job(Protocol):
@@ -18,19 +20,47 @@ class _Job(Protocol):
 
 
 def warn(
-    code: str, text: str, category: type[Warning] = UserWarning, *, stacklevel: int = 2, action: str = "show"
+    code: str,
+    text: str,
+    category: type[Warning] = UserWarning,
+    *,
+    stacklevel: int = 2,
+    action: str = "show",
+    log_format: str = "",
 ) -> None:
     """Gives a Python warning. The code ends the first line, because filters match the start of the text.
 
     stacklevel: 1 is the line that calls this function.
     action: what the section `warnings` of a job says about the code.
+    log_format: the job's `run.log_format`. With json, the warning is a line of the log instead.
     """
     first, newline, rest = text.partition("\n")
     headline = f"{first} [{code}]" if code else first  # the evaluations of an older build have no codes
     if action == "error":
         raise JobError(f"warnings.{code} is error, and the job has given this warning: {headline}")
-    if action != "ignore":
+    if action == "ignore":
+        return
+    if log_format == "json":
+        now = datetime.datetime.now().astimezone().isoformat()
+        sys.stderr.write(json.dumps({"time": now, "level": "WARN", "msg": text, "code": code}) + "\n")
+        sys.stderr.flush()
+    else:
         warnings.warn(headline + newline + rest, category, stacklevel=stacklevel + 1)
+
+
+def warn_and_record(job: _Job, code: str, text: str) -> None:
+    """Adds a warning to the run of a job, and gives it as the job's keys say."""
+    warn(code, text, stacklevel=3, action=record(job, code, text), log_format=log_format_of(job))
+
+
+def log_format_of(job: _Job) -> str:
+    """Returns the `log_format` for `warn`. The job knows it from its keys or its flags."""
+    try:
+        answer = request(job.url, job.key, "GET /v1/job")
+    except JobError:  # the job is gone
+        return ""
+    reply: JobReply = json.loads(answer.to_pybytes())
+    return reply.get("log_format", "")
 
 
 def record(job: _Job, code: str, text: str) -> str:

@@ -315,8 +315,7 @@ class Job:
             report: _messages.EvaluateReply = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
         codes = {notice["text"]: notice["code"] for notice in report.get("notices") or ()}
         for text in report.get("warnings") or ():  # the evaluation is a run of its own, and has applied its rules
-            code = codes.get(text, "")
-            _warnings.warn(code, text)
+            _warnings.warn(codes.get(text, ""), text, log_format=_warnings.log_format_of(self))
         return Evaluation._of(report)
 
     def open_rollout(self, *, timeout: float | None = None) -> Rollout:
@@ -327,7 +326,7 @@ class Job:
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
         if text := cache_warning():
-            _warnings.warn("program-cache", text, action=_warnings.record(self, "program-cache", text))
+            _warnings.warn_and_record(self, "program-cache", text)
         given = json.loads(self._request("POST /v1/rollouts", None, timeout).to_pybytes())
         return Rollout(**given, _send=self._json)
 
@@ -412,7 +411,7 @@ class Job:
     def _warn_of_values(self, tables: list[_tasks.Table]) -> None:
         for text in self._keys.converted(tables):
             if text not in self._warned:
-                _warnings.warn("task-values", text, action=_warnings.record(self, "task-values", text))
+                _warnings.warn_and_record(self, "task-values", text)
                 self._warned.append(text)
 
     @contextlib.contextmanager

@@ -25,6 +25,7 @@ import (
 	"focus/cmd/internal/run/cluster"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/jobapi"
+	"focus/cmd/internal/run/metrics"
 	"focus/cmd/internal/run/program"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/training"
@@ -71,7 +72,8 @@ func jobCommand(r *job.Registry) *cobra.Command {
 		Long: `Job generates the rollouts that a trainer asks for, and takes its new weights. The class Job of the Python
 package starts this command; "focus help reference/formats" describes its HTTP interface for other clients.
 
-It prints its address and its key as one line of JSON. The key comes from ` + jobKeyVariable + `, or is random.
+It prints its address and its key as one line of JSON. The key is random, or comes from ` + jobKeyVariable + `. A key
+from that variable is printed only with --parent.
 If the output folder has a run of this job, it is continued.
 
 DELETE /v1/job ends the job and its workers. After a signal, the workers wait for a restart.`,
@@ -95,6 +97,7 @@ DELETE /v1/job ends the job and its workers. After a signal, the workers wait fo
 	f.BoolVar(&o.stdin, "stdin", false, `read {"set": […], "queue": "…"} from standard input, so that ps shows no secret in them`)
 	f.BoolVar(&o.describe, "describe", false, "print the keys of the job and what its kinds do as JSON, and start nothing")
 	ownerFlags(c, &o.cluster)
+	o.monitoring.addFlags(c)
 	return c
 }
 
@@ -133,6 +136,7 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 			return refused(fmt.Errorf("--stdin: %w", err))
 		}
 	}
+	o.monitoring.beginLog(c, r, file, o.set)
 	listener, err := net.Listen("tcp", o.addr)
 	if err != nil {
 		return refused(errors.Join(err, json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"error": err.Error()})))
@@ -189,10 +193,23 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 		defer cancel()
 		api.Session.AwaitUpdate(soon)
 	})
-	err = json.NewEncoder(c.OutOrStdout()).Encode(jobAddress{Key: api.Key, URL: "http://" + listener.Addr().String()})
+	err = json.NewEncoder(c.OutOrStdout()).Encode(jobAddress{Key: printedKey(api.Key, jobKeyVariable, o.parent), URL: "http://" + listener.Addr().String()})
+	var plan *job.Plan
 	if err == nil {
-		err = o.play(playing, c, r, file, api.Session)
+		plan, err = o.monitoring.load(r, file, o.set)
 	}
+	process := metrics.New("job", secret.Of(ctx))
+	process.Training = api.Session.Totals
+	endMetrics := func() {}
+	if err == nil {
+		useLogFormat(c, plan.Config.Run.LogFormat) // the job may have come from a pipe
+		endMetrics, err = serveMetrics(plan.Config.Run.Metrics, process, c.ErrOrStderr())
+	}
+	defer endMetrics()
+	if err == nil {
+		err = o.play(playing, c, plan, api.Session, process)
+	}
+	process.End(failure(err))
 	api.Session.End(err)
 	if o.parent != 0 {
 		<-ctx.Done() // the parent asks why the job has ended
@@ -257,13 +274,9 @@ func openCaller(fd uintptr) (*net.UnixConn, error) {
 	return socket, file.Close()
 }
 
-func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *job.Registry, file string, s *training.Session) error {
+func (o jobOptions) play(ctx context.Context, c *cobra.Command, plan *job.Plan, s *training.Session, process *metrics.Process) error {
 	if o.MaxStaleness < 0 || o.MaxStaleness > 1000 {
 		return fmt.Errorf("max_staleness: %d must be from 0 to 1000", o.MaxStaleness)
-	}
-	plan, err := job.Load(r, file, o.set)
-	if err != nil {
-		return err
 	}
 	plan.Mode = job.Trainer{Driver: s}
 	plan.Trainer = o.trainer
@@ -291,7 +304,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *job.Registry,
 	pollUntil(soon, func() bool { return !rundir.Running(plan.Out(o.Out)) })
 	o.Resume = !o.Replace
 	o.Stop = ctx.Done()
-	sum, err := plan.Run(ctx, o.Options)
+	sum, err := plan.Run(ctx, reportingTo(process, plan, o.Options))
 	if errors.Is(err, job.ErrOtherCode) {
 		return WithAdvice(err, "Restore it, use a new output folder, or delete the run with replace=True")
 	}

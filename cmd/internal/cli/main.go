@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -65,20 +64,29 @@ func Run(ctx context.Context, r *job.Registry, args []string, stdout, stderr io.
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)
+	if err != nil {
+		useLogFormat(root, logFormatIn(args))
+	}
+	stderr = root.ErrOrStderr() // a command may have changed its format
+	if l, ok := stderr.(*jsonLog); ok {
+		l.release()
+	}
 	if err == nil {
 		return ExitDone
 	}
 	if e, ok := errors.AsType[*exit](err); ok {
 		if e.err != nil {
-			for line := range strings.SplitSeq(secrets.Scrub(e.err.Error()), "\n") {
-				fmt.Fprintln(stderr, "focus:", safe(line))
-			}
+			printError(stderr, secrets.Scrub(e.err.Error()))
 		}
 		return e.code
 	}
 	// Commands mark their errors with an exit code. An error without one comes from
 	// the flag parser.
-	fmt.Fprintln(stderr, "focus:", safe(secrets.Scrub(err.Error())))
+	if l, ok := stderr.(*jsonLog); ok {
+		printError(l, secrets.Scrub(err.Error()))
+	} else {
+		fmt.Fprintln(stderr, "focus:", safe(secrets.Scrub(err.Error())))
+	}
 	return ExitRefused
 }
 

@@ -35,7 +35,7 @@ func withProfile(c *cobra.Command) *cobra.Command {
 		}
 		failed = errors.Join(failed, profiles.write(*dir))
 		if failed != nil {
-			c.PrintErrln("focus: --profile:", failed) // the exit code stays that of the run
+			printError(c.ErrOrStderr(), "--profile: "+failed.Error()) // the exit code stays that of the run
 		}
 		return err
 	}

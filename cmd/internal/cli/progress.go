@@ -85,6 +85,10 @@ func (p *progress) erase() {
 func (p *progress) warn(w notice.Warning) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if l, ok := p.w.(*jsonLog); ok {
+		l.warn(w)
+		return
+	}
 	p.erase()
 	fmt.Fprintln(p.w, "warning:", safe(w.String()))
 }

@@ -70,6 +70,7 @@ number of machines.`,
 	c.Flags().BoolVar(&forPython, "python", false, "talk to the function play of the Python package")
 	c.Flags().Lookup("python").Hidden = true
 	ownerFlags(c, &o.cluster)
+	o.monitoring.addFlags(c)
 	return withProfile(c)
 }
 
@@ -102,16 +103,19 @@ func notTogether(c *cobra.Command, a, b string) {
 type runOptions struct {
 	job.Options
 	cluster       cluster.Config
+	monitoring    monitoring
 	set           []string
 	watch         string
 	asJSON, quiet bool
 }
 
 func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
-	plan, err := job.Load(r, file, o.set)
+	o.monitoring.beginLog(c, r, file, o.set)
+	plan, err := o.monitoring.load(r, file, o.set)
 	if err != nil {
 		return refused(err)
 	}
+	useLogFormat(c, plan.Config.Run.LogFormat) // the job may have come from a pipe
 	if !o.quiet {
 		plan.Notice = c.ErrOrStderr()
 	}
@@ -130,7 +134,7 @@ func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
 		}
 		return err
 	}
-	sum, err := plan.Run(ctx, o.Options)
+	sum, err := RunWithMetrics(ctx, plan, o.Options, c.ErrOrStderr())
 	if show.end(); endView != nil {
 		defer endView()
 	}

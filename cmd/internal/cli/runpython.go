@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"os/signal"
@@ -51,6 +53,7 @@ func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string)
 	if err := json.NewDecoder(c.InOrStdin()).Decode(&p.request); err != nil {
 		return refused(fmt.Errorf("--python: read the request: %w", err))
 	}
+	events.useFormat(cmp.Or(o.monitoring.logFormat, job.LogFormatOf(r, file, p.request.Set)))
 	caller, err := openCaller(p.request.Caller)
 	if err != nil {
 		return refused(err)
@@ -62,6 +65,9 @@ func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string)
 	})
 	dir, err := p.play(ctx)
 	if err != nil {
+		if events.log != nil {
+			events.log.log(slog.LevelError, events.secrets.Scrub(p.withOut(err.Error(), dir)))
+		}
 		events.say("error", p.withOut(err.Error(), dir))
 		return err
 	}
@@ -71,7 +77,7 @@ func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string)
 
 // play returns the folder of the run, also if that has stopped early.
 func (p pythonRun) play(ctx context.Context) (string, error) {
-	plan, err := job.Load(p.registry, p.file, p.request.Set)
+	plan, err := p.monitoring.load(p.registry, p.file, p.request.Set)
 	if err != nil {
 		return "", refused(err)
 	}
@@ -106,20 +112,20 @@ func (p pythonRun) withOut(advice, dir string) string {
 
 func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error {
 	plan.Caller = p.caller
-	plan.Warnings.Listen(func(w notice.Warning) { p.events.say("warning", w.String()) })
+	plan.Warnings.Listen(p.events.warn)
 	plan.Warnings.WarnEach(notice.TaskValues, p.request.Converted...)
 	o := job.Options{Out: dir, Resume: !p.Replace, Replace: p.Replace, Reuse: p.Reuse, Stop: ctx.Done(), ChecksComplete: true}
 	if !p.quiet {
 		plan.Notice = p.events
 		o.Report = p.reporter(dir)
 	}
-	sum, err := plan.Run(ctx, o)
+	sum, err := RunWithMetrics(ctx, plan, o, p.events)
 	if err == nil && (sum.Stopped || ctx.Err() != nil) {
 		return &exit{ExitInterrupt, fmt.Errorf("a signal has stopped the run in %s; --resume continues it", dir)}
 	}
 	if !p.quiet && sum.Elapsed >= worthTuning.Seconds() {
 		for _, l := range timeLines(sum.Progress) {
-			p.events.say("note", l.name+": "+l.text)
+			p.events.note(l.name + ": " + l.text)
 		}
 	}
 	sum.ResumeHelps = resumeHelps(sum, err)
@@ -130,9 +136,14 @@ func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error
 func (p pythonRun) reporter(dir string) func(rundir.Progress) {
 	continues := !p.Replace && rundir.CheckOut(dir) != nil
 	var speed pace
+	logged := newProgress(p.events.log, false)
 	return func(now rundir.Progress) {
 		if continues {
-			p.events.say("note", "continuing the run in "+dir)
+			p.events.note("continuing the run in " + dir)
+		}
+		if p.events.log != nil {
+			logged.report(now)
+			return
 		}
 		speed.add(now)
 		p.events.send("progress", map[string]any{"done": now.Finished, "total": now.Rollouts, "parts": progressParts(&speed)})
@@ -145,6 +156,22 @@ type pythonEvents struct {
 	mu      sync.Mutex
 	w       io.Writer
 	said    map[string]bool
+	// log is nil unless the job asks for JSON. Each of its lines is a note, which Python prints as it is.
+	log *jsonLog
+}
+
+func (e *pythonEvents) useFormat(format job.LogFormat) {
+	if format == job.LogJSON {
+		e.log = newJSONLog(unmasked(verbatimNotes{e}), e.secrets)
+	}
+}
+
+// verbatimNotes sends each line as a note.
+type verbatimNotes struct{ events *pythonEvents }
+
+func (n verbatimNotes) Write(line []byte) (int, error) {
+	n.events.send("note", strings.TrimSpace(string(line)))
+	return len(line), nil
 }
 
 func (e *pythonEvents) send(key string, value any) {
@@ -153,19 +180,41 @@ func (e *pythonEvents) send(key string, value any) {
 	_ = json.NewEncoder(e.w).Encode(map[string]any{key: value}) // the run must close its files also without a reader
 }
 
-// say sends a text only once, because a job can be opened twice.
-func (e *pythonEvents) say(key, text string) {
+// isNew reports whether an event comes for the first time. A job can be opened twice.
+func (e *pythonEvents) isNew(key, text string) bool {
 	e.mu.Lock()
+	defer e.mu.Unlock()
 	again := e.said[key+text]
 	e.said[key+text] = true
-	e.mu.Unlock()
-	if !again {
+	return !again
+}
+
+// say sends a text only once.
+func (e *pythonEvents) say(key, text string) {
+	if e.isNew(key, text) {
 		e.send(key, escaped(e.secrets.Scrub(text)))
+	}
+}
+
+func (e *pythonEvents) note(text string) {
+	if e.log == nil {
+		e.say("note", text)
+	} else if e.isNew("note", text) {
+		e.log.log(slog.LevelInfo, e.secrets.Scrub(text))
+	}
+}
+
+func (e *pythonEvents) warn(w notice.Warning) {
+	if e.log == nil {
+		e.say("warning", w.String())
+	} else if e.isNew("warning", w.String()) {
+		w.Text = e.secrets.Scrub(w.Text)
+		e.log.warn(w)
 	}
 }
 
 // Write sends a note.
 func (e *pythonEvents) Write(line []byte) (int, error) {
-	e.say("note", strings.TrimSpace(string(line)))
+	e.note(strings.TrimSpace(string(line)))
 	return len(line), nil
 }

@@ -37,10 +37,10 @@ func watchRun(c *cobra.Command, addr, dir string) (func(), error) {
 	if err != nil {
 		return nil, fmt.Errorf("--view: %w", err)
 	}
-	c.PrintErrf("watch the run at %s\n", v.address)
+	c.PrintErrf("watch the run at %s\n", v.link(0))
 	return func() {
 		if err := v.close(); err != nil {
-			c.PrintErrln("--view:", err)
+			printError(c.ErrOrStderr(), "--view: "+err.Error())
 		}
 		c.PrintErrf("to see the run again: focus view %s\n", dir)
 	}, nil
@@ -60,7 +60,7 @@ and two runs side by side.
 Only this machine can reach the page, and only with the key in the printed address. To see it from
 another machine, forward the port with ssh -L 8090:127.0.0.1:8090, or give --host-name if a proxy
 uses another name. /metrics is for Prometheus, which sends the key as a bearer token. The key is a new
-one each time, unless the environment variable FOCUS_VIEW_KEY has one.
+one each time, unless the environment variable FOCUS_VIEW_KEY has one, which is then not printed.
 
 View looks for the tokenizer of a run in the folder that the run names, and in the Hugging Face cache.
 If it is elsewhere, name it with --tokenizer. Without it, the messages are shown and not the tokens.`,
@@ -86,7 +86,7 @@ If it is elsewhere, name it with --tokenizer. Without it, the messages are shown
 			if err != nil {
 				return refused(err)
 			}
-			c.PrintErrf("open %s (press Ctrl-C to stop)\n", v.address)
+			c.PrintErrf("open %s (press Ctrl-C to stop)\n", v.link(parent))
 			pollUntil(ctx, func() bool { return parent != 0 && os.Getppid() != parent })
 			return v.close()
 		},
@@ -102,6 +102,7 @@ If it is elsewhere, name it with --tokenizer. Without it, the messages are shown
 // viewer is a page that is served.
 type viewer struct {
 	address string
+	key     string
 	pages   *view.Server
 	server  *http.Server
 	done    chan error
@@ -125,14 +126,19 @@ func startView(addr string, cfg view.Config) (*viewer, error) {
 		return nil, fmt.Errorf("%w; port 0 chooses a free port", err)
 	}
 	v := &viewer{
-		address: "http://" + ln.Addr().String() + "/", pages: pages, done: make(chan error, 1),
+		address: "http://" + ln.Addr().String() + "/", key: cfg.Key, pages: pages, done: make(chan error, 1),
 		server: &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second},
-	}
-	if cfg.Key != "" {
-		v.address += "?key=" + cfg.Key
 	}
 	go func() { v.done <- v.server.Serve(ln) }()
 	return v, nil
+}
+
+// link returns the address to print. parent is as for [printedKey].
+func (v *viewer) link(parent int) string {
+	if v.key == "" {
+		return v.address
+	}
+	return v.address + "?key=" + printedKey(v.key, viewKeyVariable, parent)
 }
 
 func (v *viewer) close() error {

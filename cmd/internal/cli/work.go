@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/metrics"
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/notice"
 	"focus/internal/secret"
@@ -22,6 +24,7 @@ import (
 
 func workCommand(r *job.Registry) *cobra.Command {
 	o := cluster.WorkerConfig{Registry: r}
+	var watched monitoring
 	c := &cobra.Command{
 		Use:   "work URL",
 		Short: "Generate rollouts as a worker of a run on another machine",
@@ -33,11 +36,24 @@ Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.
 		Example: "  focus work nats://127.0.0.1:4222\n  focus work tls://head:4222 --tls-ca ca.pem --set run.concurrency=64",
 		Args:    exactly(1, "the address of the queue, for example: focus work nats://127.0.0.1:4222"),
 		RunE: func(c *cobra.Command, args []string) error {
+			useLogFormat(c, watched.logFormat)
+			if err := cmp.Or(watched.check(), checkWorkerKeys(o.Set)); err != nil {
+				return refused(err)
+			}
 			o.URL = args[0]
 			o.Notice = c.ErrOrStderr()
 			o.Warnings = new(notice.Channel)
 			ShowWarnings(o.Notice, o.Warnings)
 			o.Access.Token = queueToken(c)
+			process := metrics.New("work", secret.Of(c.Context()))
+			process.Watch(cluster.Activity{})
+			o.Watch = process.Watch
+			o.Warnings.Listen(process.Warn)
+			endMetrics, err := serveMetrics(watched.metrics, process, o.Notice)
+			if err != nil {
+				return refused(err)
+			}
+			defer endMetrics()
 			return work(c.Context(), o)
 		},
 	}
@@ -47,6 +63,7 @@ Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.
 	f.StringVar(&o.Name, "name", "", "the `name` of this worker in reports, instead of that of the machine")
 	f.DurationVar(&o.Wait, "wait", job.DefaultOutageWait, "how long to wait for a coordinator that does not answer")
 	accessFlags(c, &o.Access)
+	watched.addFlags(c)
 	return withProfile(c)
 }
 

@@ -100,7 +100,8 @@ class Player:
         self._warned.append((code, text))
         for running in list(self._running.values()):  # another thread may start a job
             _warnings.record(running.job, code, text)
-        _warnings.warn(code, text, category, stacklevel=3, action=action)
+        log_format = self.file.section("run").get("log_format", "")
+        _warnings.warn(code, text, category, stacklevel=3, action=action, log_format=log_format)
 
     def job(
         self,
@@ -257,6 +258,8 @@ class Player:
         )
         workers = _workers.for_training(self._workers) if name == "train" else _workers.for_evaluation(self._workers)
         settings = [] if self.file.keys else self.file.settings
+        if name != "train" and self.file.section("run").get("metrics"):
+            keys = {**keys, "run.metrics": ""}  # The training's job has that port.
         # The weights after five steps sample the batch of step 6, and the evaluation at step 5.
         step_offset = 1 if name == "train" else 0
         job = _TrainersJob(

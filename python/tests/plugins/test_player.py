@@ -5,6 +5,7 @@ import json
 import os
 import socket
 import subprocess
+import urllib.request
 from unittest import mock
 
 import psutil
@@ -63,6 +64,18 @@ class PlayerTest(PluginTest):
         player.close()
         self.assert_played(self.rows(), {0, 1}, 1, rollouts=6)
         self.assert_played(self.rows("val-1"), {1, 2}, 1, rollouts=4)
+
+    def test_only_the_job_of_the_training_serves_metrics(self):
+        address = f"127.0.0.1:{two_free_ports()}"
+        file = JobFile(self.job, [f"run.metrics={address}"])
+        how = Sampling(2, 4, 1, 1, None)
+        player = Player(file, self.dir / "focus")
+        self.addCleanup(player.close)
+        player.play(player.job("eval", file.evaluation(how), 0, MODEL), TASKS[:1])
+        player.play(player.job("train", file.training(how), 0, MODEL), TASKS[:1])
+        player.play(player.job("test", file.evaluation(how), 0, MODEL), TASKS[:1])
+        with urllib.request.urlopen(f"http://{address}/metrics") as answer:
+            self.assertIn('focus_steps_total{command="job"} 1\n', answer.read().decode())
 
     def test_workers_play_the_rows_of_one_machine_and_stay_for_the_next_job(self):
         def train(name, workers):
