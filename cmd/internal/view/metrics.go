@@ -50,6 +50,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		last, _, _ := rundir.LastProgress(c.runs[i].dir) // the page of the run shows the error
 		metrics.Progress(last, send)
 		metrics.Servers(last, send)
+		// Only the viewer has this name, because promtool refuses the word "summary" in it.
+		send(prometheus.CounterValue, "unused_summary_tokens_total", "Tokens of background summaries that no rollout has used.", float64(last.UnusedSummaries.Tokens))
 		// Queries use the series focus_reward_sum, and Prometheus wants such a name only in a summary or a histogram.
 		rewards := prometheus.NewDesc("focus_reward", "Rewards of rollouts; divide the sum by the count for their mean.", nil, ofRun)
 		out <- prometheus.MustNewConstSummary(rewards, uint64(last.Scored), last.Reward, nil)

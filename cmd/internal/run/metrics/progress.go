@@ -14,7 +14,7 @@ const (
 	gauge   = prometheus.GaugeValue
 )
 
-// Progress sends the counts of a run, apart from the sum of its rewards.
+// Progress sends the counters and gauges of a run.
 func Progress(p rundir.Progress, send Send) {
 	send(gauge, "elapsed_seconds", "Time of the run, also before it was resumed.", p.Elapsed)
 	send(gauge, "rollouts_expected", "Rollouts of the whole job; 0 if that is not known.", float64(p.Rollouts))
@@ -30,7 +30,6 @@ func Progress(p rundir.Progress, send Send) {
 	send(counter, "prompt_tokens_total", "Tokens of the prompts that were sent.", float64(p.PromptTokens))
 	send(counter, "tool_calls_total", "Tool calls that ran.", float64(p.ToolCalls))
 	send(counter, "retries_total", "Rollouts that were generated again after a failure.", float64(p.Retries))
-	send(counter, "unused_summary_tokens_total", "Tokens of background summaries that no rollout has used.", float64(p.UnusedSummaries.Tokens))
 	send(counter, "folds_total", "Rewrites of the context, with or without notes.", float64(p.Folds.Count))
 	send(counter, "folds_measured_total", "Folds whose tokens are known.", float64(p.Folds.Measured))
 	send(counter, "folds_cut_total", "Folds whose notes were truncated; see context.max_reply_tokens.", float64(p.Folds.Cut))
