@@ -1,4 +1,5 @@
-// Package weightfiles names the files that hold the weights of a checkpoint in the format of Hugging Face.
+// Package weightfiles names the files that hold the weights of a checkpoint in the format of Hugging Face, and tells
+// whether they have changed.
 package weightfiles
 
 import (

@@ -53,6 +53,9 @@
 //  15. A server that has none of the three works on the trainer's word, with a warning, until it
 //     refuses a connection.
 //
+// A server that has restarted can load the last checkpoint again (reload.go). It gets a new mark and a new proof as in an
+// update, and the others go on working.
+//
 // The job says when the policy is a teacher (teacher.go, silence.go):
 //
 //  16. Scores count only if their replica then shows the folder and the logprobs of the start, or a new label.

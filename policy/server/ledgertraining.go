@@ -122,6 +122,7 @@ func (l *ledger) adoptLoaded(name string, labels map[string]update.Label) {
 func (l *ledger) adoptTrained(w *weights, states map[*replica]observedState) {
 	for _, r := range l.replicas {
 		r.atUpdate = nil
+		r.takenOver = false
 		if _, ok := w.training.Proofs[r.conn.Name]; !ok && !r.left {
 			// The empty proof holds for no process. It tells a worker that this server is its owner's.
 			w.training.Proofs[r.conn.Name] = ""
@@ -149,6 +150,9 @@ func (l *ledger) warnIfUnproven(r *replica) {
 	w := l.served.newest.Load()
 	if w.training == nil || r.belongsToOwner {
 		return
+	}
+	if w.training.Loaded && l.hasRestarted(r, r.observed) {
+		return // the job reloads the weights, and says how that has ended
 	}
 	if err := w.unproven(r); err != nil {
 		l.warnings.WarnEach(notice.ServerUnused, fmt.Sprintf("server %s %v", r.conn.Name, err))

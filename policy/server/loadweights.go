@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"focus/internal/notice"
+	"focus/internal/weightfiles"
 	"focus/policy/internal/checkpoint"
 	update "focus/policy/internal/weights"
 	"focus/rollout"
@@ -36,6 +37,9 @@ type weightLoader struct {
 	// before its own pause, but the check of a trainer's update takes it inside the trainer's pause.
 	updating sync.Mutex
 	history  update.History
+	// lastWasAdapter says that the last checkpoint of a training was a LoRA adapter. mixedKinds says that an earlier
+	// update was, or may have been, of the other kind.
+	lastWasAdapter, mixedKinds bool
 }
 
 // loadWeights implements [Policy.LoadWeights]. It updates the weights, and only warns if some replicas miss the
@@ -58,11 +62,15 @@ func (wl *weightLoader) updateWeights(ctx context.Context, folder string, versio
 	if err != nil {
 		return update.Kept(err)
 	}
+	if stamp := weightfiles.StampOf(folder); stamp != "" {
+		u.Unchanged = func() error { return stamp.Check(folder) }
+	}
 	u.Report = report
 	u.Hold = wl.pauser.holdRequests
 	trained := wl.served.newest.Load().training != nil
 	if trained {
 		u.OnLoaded = func(labels map[string]update.Label) {
+			wl.noteKind(u.Checkpoint)
 			wl.fleet.change(func(l *ledger) { l.adoptLoaded(string(version), labels) })
 		}
 	}

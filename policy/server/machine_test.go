@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -31,12 +32,14 @@ type machine struct {
 	paused, cut          bool
 	// adapter is the name of its LoRA adapter and of that adapter's weights, or "".
 	adapter string
+	// adapterWeights names the adapter's weights instead, if it was loaded from a folder.
+	adapterWeights string
 }
 
 func (m *machine) restart() {
 	m.weights = "first"
 	m.label = "default"
-	m.adapter = ""
+	m.adapter, m.adapterWeights = "", ""
 	m.paused = false
 	m.starts++
 }
@@ -122,7 +125,7 @@ func (f *farm) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	weights := m.weights
 	if m.adapter != "" && gjson.GetBytes(body, "model").Str == m.adapter {
-		weights = m.adapter
+		weights = cmp.Or(m.adapterWeights, m.adapter)
 		body = []byte(strings.Replace(string(body), `"model":"`+m.adapter, `"model":"fake`, 1))
 	}
 	m.engine.ServeHTTP(w, httptest.NewRequestWithContext(r.Context(), r.Method, r.URL.Path, strings.NewReader(string(body))))
@@ -152,6 +155,10 @@ func (m *machine) answer(path string, body gjson.Result) string {
 		return "{}"
 	case path == "/pause", path == "/resume":
 		m.paused = path == "/pause"
+		return "{}"
+	case path == "/v1/load_lora_adapter":
+		m.adapter = body.Get("lora_name").Str
+		m.adapterWeights = filepath.Base(body.Get("lora_path").Str)
 		return "{}"
 	case path == "/collective_rpc":
 		folder, _, _ := strings.Cut(body.Get("kwargs.weights_path").Str, "/with-head")

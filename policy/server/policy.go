@@ -140,6 +140,8 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.SetVersion = p.SetVersion
 	a.SetAdapter = p.tracker.setAdapter
 	a.LoadWeights = p.LoadWeights
+	a.Restarted = p.loader.restartedURLs
+	a.Reload = p.loader.reload
 	a.CheckUpdate = p.loader.checkUpdate
 	a.UpdateMetrics = p.loader.history.Metrics
 	a.Pause = p.pauseForTrainer

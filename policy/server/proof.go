@@ -114,6 +114,10 @@ func (w *weights) acceptManualReload(r *replica, now observedState) {
 		// The replica was not seen since the update. A trainer can use a name twice, so its "step-3" may be an earlier
 		// one.
 		return
+	case now.Trained:
+		// A training has written this label, and does so before it loads. Only that training knows whether the load has
+		// succeeded.
+		return
 	case now.Name != w.label || !r.hasTrainerName(now):
 		// Only the trainer's present name, which a restart cannot give, shows that somebody has loaded the weights.
 		return

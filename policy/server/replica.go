@@ -61,6 +61,8 @@ type replica struct {
 	observedUnder *weights
 	// atUpdate is the replica's state at the trainer's last update; nil if it did not answer.
 	atUpdate *observedState
+	// takenOver says that another training has replaced the weights of the trainer's last update.
+	takenOver bool
 	// firstName is the name of the weights with which the replica was probably started.
 	firstName string
 	// belongsToOwner says that this policy is a worker, and that its owner has this server too.

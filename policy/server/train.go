@@ -40,6 +40,7 @@ type updateTracker struct {
 func (u *updateTracker) train(ctx context.Context, version rollout.PolicyVersion) error {
 	all := u.fleet.all()
 	u.warnOfExternalCache(all)
+	u.noteRoots(all)
 	name := string(version)
 	states := u.observer.observeAll(ctx, all, u.observer.readState)
 	label, errEarlierTraining := u.startLabel(all, states, name)

@@ -66,7 +66,7 @@ func (u *updateTracker) statesBeforeUpdate() map[*replica]observedState {
 // which reports the folder of its last update.
 func (u *updateTracker) hasNewRoot(ctx context.Context, r *replica) bool {
 	s := r.probeResult.Load()
-	if s.Router || s.id.Dialect.Renames || s.id.Adapter != "" {
+	if !s.showsRoot() {
 		return false
 	}
 	root, err := dialect.Root(ctx, r.conn, s.id.Model)

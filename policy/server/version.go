@@ -45,6 +45,9 @@ func (l *ledger) observe(r *replica, s observedState) {
 	if w := l.served.newest.Load(); w.training != nil {
 		// Under a trainer, only its updates make new weights, and a new label does not.
 		w.acceptManualReload(r, s)
+		if pr := w.proofFor(r); s.Trained && pr.holds(r.observed) && !pr.holds(s) && !r.probeResult.Load().Router {
+			r.takenOver = true
+		}
 	} else if l.isUpdate(r, s.Name) {
 		l.adopt(&weights{label: s.Name})
 	}

@@ -333,6 +333,8 @@ class Job:
     def update_weights(self, path: Path, version: int | str) -> None:
         """Loads a checkpoint into every server of the job. Rollouts that have begun go on with the new weights.
 
+        It waits for servers that are down, up to `run.outage_wait`. One that restarts later gets the weights again, if the folder is unchanged.
+
         path: The folder that `save_pretrained` wrote.
         version: The name of the new weights, such as the number of the step.
         """

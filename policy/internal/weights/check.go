@@ -62,8 +62,8 @@ func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
 	})
 }
 
-// check compares the logprobs of one rank with the local engine, or else with the first rank whose logprobs the update
-// has changed.
+// check compares the logprobs of one rank with the local engine, with the last update of the same weights, or else
+// with the first rank whose logprobs the update has changed.
 func (k *rank) check(ctx context.Context, reference *tinylm.Engine, changed []*rank) error {
 	if k.unchanged() {
 		k.finding = "; logprobs are the same as before"
@@ -76,6 +76,10 @@ func (k *rank) check(ctx context.Context, reference *tinylm.Engine, changed []*r
 			return err
 		}
 		return k.compare("the checkpoint", want)
+	}
+	if want := k.replica.update.expected; want != nil {
+		// A new machine can have other files under the same path.
+		return k.compare("the last update", want)
 	}
 	if len(changed) > 0 && changed[0] != k {
 		return k.compare(changed[0].name(), changed[0].after)

@@ -12,6 +12,7 @@
 //  6. A replica with data-parallel ranks gets each step once. The check asks each rank.
 //  7. A sleeping server gets the memory for its weights before the load, and that for its cache after it.
 //  8. Checksums stop a replica only with proof. That they are unchanged is none: a step may change nothing.
+//  9. A replica does not keep the new name if the files have changed while it read them.
 //
 // It waits for no sample before it has resumed a server, so the same update also repairs one that stayed paused.
 //

@@ -88,7 +88,7 @@ func (u *Update) record(all []*replica) {
 	metrics := map[string]float64{}
 	if move, known := largestMove(all); known {
 		metrics["update/logprob_move"] = move
-		if move > largeMove {
+		if move > largeMove && !u.again { // a server that has restarted is many steps behind
 			u.warn(notice.WeightsMoved, "", fmt.Sprintf("version %s has moved the logprobs of a fixed text by %.2g on average. "+
 				"If it is only one training step away from the last one, the model is probably damaged", u.Version, move))
 		}

@@ -123,6 +123,7 @@ var (
 	errRefused   = errors.New("refused")
 	errKey       = errors.New("key rejected")
 	errNotReady  = errors.New("not ready yet")
+	errNotTried  = errors.New("was not tried")
 	errRestarted = errors.New("it has restarted during the update")
 )
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"focus/internal/blame"
 	"focus/internal/notice"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
@@ -46,6 +47,9 @@ type Update struct {
 	// OnLoaded is set under a trainer, and is nil otherwise. With it, each label gets a mark that is unique to this
 	// update and its server. It is called before the release, with the label of each server that has the weights.
 	OnLoaded func(map[string]Label)
+	// Unchanged returns an error if the files of the checkpoint are not those that Version names. It is called after the
+	// servers have read them. It may be nil.
+	Unchanged func() error
 	// Locate returns the folder of a model that a server names, or "". It may be nil.
 	Locate func(ctx context.Context, name string) string
 	// History has what the earlier updates of the policy have observed. [Update.Run] also works without it.
@@ -58,6 +62,9 @@ type Update struct {
 	// salt, if it is set, is the cache salt of the requests for predictions, so that they use no old entry of the
 	// prefix cache.
 	salt string
+	// again is set by [Update.RunAgain]. expected has the predictions of a server after the last update, or is nil.
+	again    bool
+	expected []prediction
 }
 
 func (u *Update) warn(code notice.Code, subject, text string) {
@@ -97,8 +104,11 @@ func (u Update) Run(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return Kept(err)
 	}
-	// From here on the update is not cancelled: servers would stay paused, or have a part of the weights.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeLimit)
+	if !u.again {
+		// From here on the update is not cancelled: servers would stay paused, or have a part of the weights.
+		ctx = context.WithoutCancel(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeLimit)
 	defer cancel()
 	return u.apply(ctx, all, withHead, reference)
 }
@@ -120,6 +130,7 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 		return nil
 	})
 	swap(ctx, withoutError(all), withHead)
+	u.checkFiles(ctx, all)
 	u.checkArrival(ctx, all)
 	each(all, func(r *replica) error { return r.wakeAndResume(ctx) })
 	if u.OnLoaded != nil && u.Text != nil {
@@ -142,6 +153,18 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 	return u.outcome(all)
 }
 
+// checkFiles stops the replicas that have loaded the checkpoint, if somebody has written to it meanwhile. They may have
+// parts of two checkpoints.
+func (u *Update) checkFiles(ctx context.Context, all []*replica) {
+	if u.Unchanged == nil {
+		return
+	}
+	if err := u.Unchanged(); err != nil {
+		err = fmt.Errorf("%w, while the server read them; write each checkpoint to its end before the update", err)
+		each(all, func(r *replica) error { return r.withdrawIf(ctx, err) })
+	}
+}
+
 // swap loads the new weights into the paused replicas, and gives them their version name.
 func swap(ctx context.Context, paused []*replica, withHead string) {
 	load := func(r *replica) error { return r.loadAndLabel(ctx, withHead) }
@@ -156,9 +179,9 @@ func swap(ctx context.Context, paused []*replica, withHead string) {
 	if first.err != nil {
 		each(others, func(r *replica) error {
 			if r.wasPaused {
-				return errors.New("was not tried, and is paused as before")
+				return fmt.Errorf("%w, and is paused as before", errNotTried)
 			}
-			return errors.Join(errors.New("was not tried, and goes on with its old weights"), r.resume(ctx))
+			return errors.Join(fmt.Errorf("%w, and goes on with its old weights", errNotTried), r.resume(ctx))
 		})
 		return
 	}
@@ -168,6 +191,14 @@ func swap(ctx context.Context, paused []*replica, withHead string) {
 // died reports whether err says that a server has gone away, and not that it refuses.
 func died(err error) bool {
 	return errors.Is(err, policy.ErrNoServer) || errors.Is(err, errNotReady) || errors.Is(err, errRestarted)
+}
+
+// inOutage reports whether an update has failed only because servers were away, so that it may succeed later.
+func inOutage(all []*replica) bool {
+	return !slices.ContainsFunc(all, func(r *replica) bool {
+		away := died(r.err) || errors.Is(r.err, context.DeadlineExceeded) || blame.Of(r.err) == blame.Gone
+		return r.err != nil && !away && !errors.Is(r.err, errNotTried)
+	})
 }
 
 // withoutError returns the replicas on which no step has failed.
@@ -199,6 +230,9 @@ func (u Update) outcome(all []*replica) error {
 	err := errors.Join(append(errs, fmt.Errorf("%d of %d replicas took version %s", len(withoutError(all)), len(all), u.Version))...)
 	if len(errs) == len(all) || slices.ContainsFunc(all, func(r *replica) bool { return r.routed && r.err != nil }) {
 		// The job cannot go on: no replica has the new weights, or a router would still use a worker without them.
+		if inOutage(all) {
+			return blame.Mark(blame.Gone, err)
+		}
 		return err
 	}
 	return Partial{err}

@@ -26,6 +26,13 @@ func (s ownerPolicy) Abilities() policy.Abilities {
 	if can.LoadWeights != nil {
 		can.LoadWeights = s.load
 	}
+	if reload := can.Reload; reload != nil {
+		// The workers need no pause: the version stays, and they use these servers only with their new proofs.
+		can.Reload = func(ctx context.Context, folder string, unchanged func() error) error {
+			defer func() { s.announce(s.Version()) }() // after an error too, because some servers may have the weights
+			return reload(ctx, folder, unchanged)
+		}
+	}
 	if name := can.SetVersion; name != nil {
 		can.SetVersion = func(v rollout.PolicyVersion) {
 			name(v)

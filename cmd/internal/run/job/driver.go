@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -36,6 +37,8 @@ type Driver interface {
 	Begin(context.Context, Driven, *engine.Config) error
 	// Took is called with each group after the run has written it.
 	Took(engine.Group) error
+	// Watch runs beside the job, from before Begin until its context ends.
+	Watch(context.Context)
 }
 
 var errNoReplies = errors.New("the run of a trainer keeps no log of replies to reuse, because its weights change")
@@ -88,6 +91,11 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 		CountRest: func() { r.rested.Add(1) },
 		feed:      f,
 	}
+	watching, stop := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { t.Driver.Watch(watching) })
+	defer watcher.Wait()
+	defer stop()
 	err = t.Driver.Begin(ctx, run, &c)
 	if ctx.Err() != nil {
 		return true, nil
@@ -127,6 +135,14 @@ func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.Po
 		return load()
 	}
 	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Claim, d.Dir, load)
+}
+
+// Reload gives the checkpoint of the last update to the servers that have restarted; see [policy.Abilities.Reload].
+func (d Driven) Reload(ctx context.Context, path string, version rollout.PolicyVersion, unchanged func() error) error {
+	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Claim, d.Dir, func() error {
+		// A load that is cut off can leave a server paused. The error of ctx tells the next start to finish it.
+		return errors.Join(d.Model.Can.Reload(ctx, path, unchanged), ctx.Err())
+	})
 }
 
 // rowsFile returns the name of the temporary file with the rows that a trainer has passed in one call. The Python

@@ -1,11 +1,13 @@
 package rundir
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"path/filepath"
 
 	"focus/internal/stalefile"
+	"focus/policy"
 )
 
 // loadingName is a file that exists while servers load the weights that it names.
@@ -16,7 +18,11 @@ func (w Weights) Loading(claim *Claim, dir string, load func() error) error {
 	if err := w.write(claim, filepath.Join(dir, loadingName)); err != nil {
 		return err
 	}
-	return errors.Join(load(), ForgetLoading(claim, dir))
+	err := load()
+	if errors.Is(err, context.Canceled) && !errors.Is(err, policy.ErrWeightsKept) {
+		return err // the load was cut off, as by the death of the process
+	}
+	return errors.Join(err, ForgetLoading(claim, dir))
 }
 
 // FinishLoading calls load if a process has died in [Weights.Loading]. It does not change the run.

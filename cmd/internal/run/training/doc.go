@@ -19,6 +19,8 @@
 //  8. Pauses and updates do not wait for [Session.PlayAcrossUpdates] and [Session.PlayGroup], and the trainer
 //     decides which of their groups are too stale. A failed move or a rollback ends them. Their seeds depend only on
 //     the task and on how often it has come.
+//  9. An update waits out an outage of the servers. A server that has restarted gets the weights of the last
+//     [Session.UpdateWeights] again, if their folder is unchanged. That is no update, and no call waits for it.
 //
 // Example:
 //

@@ -10,10 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/blame"
 	"focus/internal/ctxsync"
 	"focus/internal/notice"
 	"focus/internal/picture"
@@ -59,6 +62,9 @@ type Session struct {
 	pause func(context.Context) (resume func(), err error)
 	// weightsGate is passed by each call that needs the same weights throughout. It is shut while they change.
 	weightsGate ctxsync.Gate
+	// changingServers is held by a move once it has shut that gate, and by a reload.
+	changingServers *semaphore.Weighted
+	outageWait      *blame.OutageWait
 	// reading lets one call at a time read the trainer's rows.
 	reading sync.Mutex
 	// recording lets one call at a time write its step.
@@ -74,6 +80,9 @@ type Session struct {
 	life     life
 	schedule *schedule
 	weights  weights
+	// reloading says that servers which have restarted load the weights again. lostWeightsErr says why some cannot.
+	reloading      bool
+	lostWeightsErr error
 	// playing has the groups that the engine has.
 	playing map[rollout.TaskID]*group
 	// calls has the open calls that play the trainer's own rows.
@@ -108,7 +117,7 @@ type Session struct {
 // New returns a session for a [job.Trainer].
 func New(c Config) *Session {
 	return &Session{
-		cfg: c, weightsGate: ctxsync.NewGate(), changed: make(chan struct{}),
+		cfg: c, weightsGate: ctxsync.NewGate(), changingServers: semaphore.NewWeighted(1), changed: make(chan struct{}),
 		playing: map[rollout.TaskID]*group{}, calls: map[*call]bool{},
 		lastDraws: map[string]int{}, taskDraws: map[taskName]int{},
 	}
@@ -155,6 +164,9 @@ func (s *Session) End(err error) {
 		if err != nil {
 			s.ended = fmt.Errorf("%w: %w", ErrEnded, err)
 		}
+		if err != nil && s.lostWeightsErr != nil {
+			s.ended = errors.Join(s.ended, s.lostWeightsErr)
+		}
 		for c := range s.calls {
 			c.end(s.ended)
 		}
@@ -176,6 +188,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 		ofRun(m, d)
 		s.sample(m, d)
 	}
+	s.outageWait = c.OutageWait
 	s.pause = c.Policy.Abilities().Pause
 	first := s.firstWeights(ctx, run, life)
 	s.change(func() {

@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"focus/cmd/internal/run/job"
+	"focus/internal/blame"
+	"focus/internal/weightfiles"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -31,8 +30,8 @@ var (
 type Weights struct {
 	Version rollout.PolicyVersion `json:"version"`
 	// Path is their folder, if the job has loaded them. Stamp changes when its files do.
-	Path  string `json:"path,omitempty"`
-	Stamp string `json:"stamp,omitempty"`
+	Path  string            `json:"path,omitempty"`
+	Stamp weightfiles.Stamp `json:"stamp,omitempty"`
 }
 
 // weights is what a session knows about the weights of its policy.
@@ -87,17 +86,6 @@ func (s *Session) firstWeights(ctx context.Context, run job.Driven, l life) weig
 	return w
 }
 
-// stampOf returns a hash of the names, sizes and times of a checkpoint's weights, or "" if it has none.
-func stampOf(dir string) (stamp string) {
-	names, _ := fs.Glob(os.DirFS(dir), "*.safetensors") // the pattern is valid
-	for _, name := range names {
-		if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			stamp = rollout.DeriveID(stamp, name, fmt.Sprint(info.Size(), info.ModTime().UnixNano()))
-		}
-	}
-	return stamp
-}
-
 // ensureWeights waits until the policy has the weights that the trainer expects. After a rollback it loads
 // them, if their folder is unchanged.
 func (s *Session) ensureWeights(ctx context.Context) error {
@@ -113,8 +101,11 @@ func (s *Session) ensureWeights(ctx context.Context) error {
 	}
 	// A trainer may write each checkpoint to the same folder. Loading that would give the weights of step 12
 	// the name of step 10.
-	if w.Stamp == "" || w.Stamp != stampOf(w.Path) {
+	if w.Stamp == "" {
 		return w.waitError()
+	}
+	if err := w.Stamp.Check(w.Path); err != nil {
+		return fmt.Errorf("%w. focus cannot load version %s again: %w", w.waitError(), w.Version, err)
 	}
 	if err := s.beginMove(ctx); err != nil {
 		return err
@@ -125,7 +116,7 @@ func (s *Session) ensureWeights(ctx context.Context) error {
 		s.endMove(nil)
 		return s.ensureWeights(ctx)
 	}
-	return s.load(ctx, w.Path, w.Version)
+	return s.load(ctx, w.Weights)
 }
 
 // WithPolicy calls f with the policy of the job. Updates and pauses wait until it has returned.
@@ -164,6 +155,13 @@ func (s *Session) beginMove(ctx context.Context) error {
 		return err
 	}
 	err = s.weightsGate.Shut(ctx)
+	if err == nil {
+		// This comes second, because a call inside the gate may wait for a reload.
+		err = s.changingServers.Acquire(ctx, 1)
+		if err != nil {
+			s.weightsGate.Open()
+		}
+	}
 	if err != nil {
 		s.change(func() { s.weights.moving = false })
 	}
@@ -173,6 +171,7 @@ func (s *Session) beginMove(ctx context.Context) error {
 // endMove lets the job go on. now is nil if the weights are the same as before.
 func (s *Session) endMove(now *Weights) {
 	defer s.weightsGate.Open()
+	defer s.changingServers.Release(1)
 	s.change(func() {
 		s.weights.moving = false
 		if now == nil {
@@ -182,6 +181,7 @@ func (s *Session) endMove(now *Weights) {
 		// That is the case when the trainer loads version 10 after a rollback to version 10.
 		restored := !s.weights.known && now.Version == s.weights.Version
 		s.weights = weights{Weights: *now, known: true}
+		s.lostWeightsErr = nil
 		if restored {
 			return
 		}
@@ -217,20 +217,39 @@ func (s *Session) UpdateWeights(ctx context.Context, path string, version rollou
 	if err := s.beginMove(ctx); err != nil {
 		return err
 	}
-	return s.load(ctx, path, version)
+	return s.load(ctx, Weights{Version: version, Path: path, Stamp: weightfiles.StampOf(path)})
 }
 
-// load ends a move with the weights of a folder.
-func (s *Session) load(ctx context.Context, path string, version rollout.PolicyVersion) error {
+// load ends a move with the weights of a folder. It waits for servers that are away, also if they die in the middle.
+func (s *Session) load(ctx context.Context, w Weights) error {
 	if s.run.Model.Can.LoadWeights == nil {
 		s.endMove(nil)
 		return errors.New("this policy cannot load weights: move them yourself while the job is paused")
 	}
-	err := s.run.LoadWeights(ctx, path, version)
+	tried, touched := false, false
+	err := blame.Await(blame.WithOutageWait(ctx, s.outageWait), func() error {
+		if tried {
+			// The job may have ended during the wait, and the trainer may have written its next checkpoint.
+			if err := cmp.Or(s.Ready(ctx), w.checkFolder()); err != nil {
+				return blame.Mark(blame.Job, err)
+			}
+		}
+		tried = true
+		err := s.run.LoadWeights(ctx, w.Path, w.Version)
+		touched = touched || !errors.Is(err, policy.ErrWeightsKept)
+		return err
+	})
+	if err == nil {
+		err = w.checkFolder()
+		if err != nil {
+			// The policy has already sampled with what it has read, so a group that has finished is in doubt too.
+			s.change(func() { s.countStale(s.schedule.expire(func(*group) bool { return true })) })
+		}
+	}
 	switch {
 	case err == nil:
-		s.endMove(&Weights{version, path, stampOf(path)})
-	case errors.Is(err, policy.ErrWeightsKept):
+		s.endMove(&w)
+	case !touched:
 		// The policy is sure to have the old weights, so the groups that play stay valid.
 		s.endMove(nil)
 	default:
@@ -239,12 +258,24 @@ func (s *Session) load(ctx context.Context, path string, version rollout.PolicyV
 	return err
 }
 
-// AwaitUpdate waits for the end of an update of the weights, which has paused the servers.
+// checkFolder returns an error if the folder has changed. One without a stamp has a format that only its policy knows.
+func (w Weights) checkFolder() error {
+	if w.Stamp == "" {
+		return nil
+	}
+	if err := w.Stamp.Check(w.Path); err != nil {
+		return fmt.Errorf("%w, while version %s was loaded; write to that folder only between updates", err, w.Version)
+	}
+	return nil
+}
+
+// AwaitUpdate waits for the end of an update or a reload of the weights, which has paused servers.
 func (s *Session) AwaitUpdate(ctx context.Context) {
-	moving := false
-	s.change(func() { moving = s.weights.moving })
-	if moving {
-		_ = s.await(ctx, func() bool { return !s.weights.moving || s.weights.pause != nil }) // the next start finishes it
+	loading := func() bool { return s.weights.moving && s.weights.pause == nil || s.reloading }
+	busy := false
+	s.change(func() { busy = loading() })
+	if busy {
+		_ = s.await(ctx, func() bool { return !loading() }) // the next start finishes it
 	}
 }
 

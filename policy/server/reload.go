@@ -1,0 +1,175 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"focus/internal/blame"
+	"focus/policy"
+	"focus/policy/internal/checkpoint"
+	"focus/policy/internal/dialect"
+	update "focus/policy/internal/weights"
+	"focus/rollout"
+)
+
+// restarted returns the replicas that answer, and that a restart has cost the trainer's weights. It asks each replica
+// that gets no work, because one that has lost its adapter is down, and nothing else reads its label.
+func (wl *weightLoader) restarted(ctx context.Context) []*replica {
+	if wl.served.newest.Load().training == nil {
+		return nil
+	}
+	idle := slices.DeleteFunc(wl.fleet.ownReplicas(), wl.fleet.works)
+	lost := make([]bool, len(idle))
+	var asking sync.WaitGroup
+	for i, r := range idle {
+		asking.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, wl.fleet.answerLimit(r))
+			defer cancel()
+			s, err := wl.tracker.observer.readState(ctx, r)
+			if err != nil {
+				return
+			}
+			wl.fleet.change(func(l *ledger) {
+				lost[i] = l.hasRestarted(r, s)
+				if lost[i] {
+					l.record(r, s) // so the label of the reload does not look like that of another training
+				}
+			})
+		})
+	}
+	asking.Wait()
+	var found []*replica
+	for i, r := range idle {
+		if lost[i] {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
+// restartedURLs implements [policy.Abilities.Restarted].
+func (wl *weightLoader) restartedURLs(ctx context.Context) (urls []string) {
+	for _, r := range wl.restarted(ctx) {
+		urls = append(urls, r.conn.Name)
+	}
+	return urls
+}
+
+// hasRestarted reports whether s is the state of a process that lacks the trainer's weights, and to which nobody has
+// given any. A mark or a name shows that somebody has: another training, a trainer that sends its next weights before
+// its pause, or a load that has failed. Such weights are not replaced before the next update.
+func (l *ledger) hasRestarted(r *replica, s observedState) bool {
+	if r.takenOver {
+		// The other training reloads its own weights. If both did, one's label could end up on the other's weights.
+		return false
+	}
+	return !l.served.newest.Load().proofFor(r).holds(s) && s.Mark == "" && !r.hasTrainerName(s)
+}
+
+// reload implements [policy.Abilities.Reload].
+func (wl *weightLoader) reload(ctx context.Context, folder string, unchanged func() error) error {
+	wl.updating.Lock()
+	defer wl.updating.Unlock()
+	w := wl.served.newest.Load()
+	if w.training == nil || !w.training.Loaded {
+		return errors.New("the policy has not loaded its present weights itself")
+	}
+	u, err := wl.newUpdate(folder, rollout.PolicyVersion(w.name))
+	if err != nil {
+		return err
+	}
+	if wl.mixedKinds && (u.Checkpoint.Adapter || wl.served.common.Load().Adapter != "") {
+		return errors.New("the training may have changed both the adapter and its base model, and the last checkpoint has only one of them")
+	}
+	u.Servers = nil
+	var errs []error
+	for _, r := range wl.restarted(ctx) {
+		if err := wl.tracker.checkStartedAsBefore(ctx, r, u.Checkpoint.Folder); err != nil {
+			errs = append(errs, wl.tracker.prober.withAddress(r, err))
+			continue
+		}
+		u.Servers = append(u.Servers, r.conn)
+	}
+	if len(u.Servers) == 0 {
+		return cmp.Or(errors.Join(errs...), blame.Mark(blame.Gone, policy.ErrNoServer))
+	}
+	// No request is held back. These servers get none before they have a proof, and the others keep their weights.
+	u.Unchanged = unchanged
+	u.OnLoaded = func(labels map[string]update.Label) {
+		wl.fleet.change(func(l *ledger) { l.adoptReloaded(labels) })
+	}
+	err = u.RunAgain(ctx)
+	if wl.fleet.pool.Len() == 0 {
+		wl.monitor.rejoin(ctx)
+	}
+	return errors.Join(append(errs, err)...)
+}
+
+// noteKind records whether a checkpoint that is about to become the newest is an adapter. The caller holds the lock.
+func (wl *weightLoader) noteKind(c *checkpoint.Checkpoint) {
+	if before := wl.served.newest.Load().training; before.Update != "" {
+		wl.mixedKinds = wl.mixedKinds || !before.Loaded || wl.lastWasAdapter != c.Adapter
+	}
+	wl.lastWasAdapter = c.Adapter
+}
+
+// adoptReloaded gives a proof to each replica that has loaded the newest weights again. labels has their verified
+// labels, by address.
+func (l *ledger) adoptReloaded(labels map[string]update.Label) {
+	old := l.served.newest.Load()
+	// The update gets a new id, and with it a new cache salt. A server that has restarted quickly may have computed
+	// prompts with its first weights under the old salt, and a cache outside the server would still have them.
+	t := &policy.Training{Update: update.NewMark(), Loaded: true, Proofs: maps.Clone(old.training.Proofs)}
+	w := &weights{label: old.label, name: old.name, training: t}
+	for _, r := range l.replicas {
+		if label, ok := labels[r.conn.Name]; ok {
+			r.atUpdate = &observedState{Label: label}
+			r.record(*r.atUpdate, w)
+			t.Proofs[r.conn.Name] = byMark + label.Mark
+		}
+	}
+	l.adopt(w)
+}
+
+// checkStartedAsBefore returns an error if a replica was started with a folder that it has never had, and that is not
+// the checkpoint. A trainer can update weights by such a restart, and name them in a later pause. That name must not go
+// to older weights that were loaded over them.
+func (u *updateTracker) checkStartedAsBefore(ctx context.Context, r *replica, folder string) error {
+	s := r.probeResult.Load()
+	if !s.showsRoot() {
+		return nil
+	}
+	root, err := dialect.Root(ctx, r.conn, s.id.Model)
+	if err != nil {
+		return err
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if root == "" || root == folder || len(u.roots[r]) == 0 || slices.Contains(u.roots[r], root) {
+		return nil
+	}
+	return errors.New("was started with another folder than before, " + root + ", which may have newer weights; start it as before")
+}
+
+// noteRoots records the folder with which each replica was started, as far as its probe has shown one.
+func (u *updateTracker) noteRoots(all []*replica) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.roots == nil {
+		u.roots = map[*replica][]string{}
+	}
+	for _, r := range all {
+		if root := r.probeResult.Load().id.Root; root != "" && len(u.roots[r]) == 0 {
+			u.roots[r] = []string{root}
+		}
+	}
+}
+
+// showsRoot reports whether a server names the folder with which it was started.
+func (s *probeResult) showsRoot() bool {
+	return !s.Router && !s.id.Dialect.Renames && s.id.Adapter == ""
+}
