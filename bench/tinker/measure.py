@@ -15,7 +15,6 @@ import contextlib
 import json
 import os
 import pathlib
-import random
 import subprocess
 import sys
 import tempfile
@@ -38,7 +37,7 @@ REPLY_TOKENS = 256
 END_OF_TURN = 2
 
 
-class SlowServer(SmallServer):
+class SlowServer(SmallServer):  # type: ignore[misc]  # mypy checks each folder alone
     """Answers with random tokens after a fixed time. `GET /figures` returns what it has noted, and forgets that."""
 
     def __init__(self, seconds: float) -> None:
@@ -55,7 +54,7 @@ class SlowServer(SmallServer):
 
     def _sample(self, body: Json) -> bytes:
         if body["sampling_params"]["max_tokens"] < REPLY_TOKENS:  # the probe
-            return super()._sample(body)
+            return bytes(super()._sample(body))
         time.sleep(self._seconds)
         chance = np.random.default_rng()
         ids = np.append(chance.integers(300, 1000, REPLY_TOKENS - 1), END_OF_TURN).astype(np.int32)
@@ -80,12 +79,14 @@ def served(seconds: float) -> Iterator[str]:
 
 
 def with_focus(client: tinker.SamplingClient, flight: int, replies: int) -> None:
-    tasks = [{"prompt": f"{n:06}: " + "What is the color of Magnus? " * 50} for n in range(replies // 8)]
+    tasks = [
+        {"prompt": f"{n:06}: " + "What is the color of Magnus? " * 50, "answer": "red"} for n in range(replies // 8)
+    ]
     with TinkerPolicy(client, version="base") as policy, tempfile.TemporaryDirectory() as folder:
         play(
             policy=policy,
             tasks=tasks,
-            reward=lambda completions: [random.random() for _ in completions],
+            reward="exact",
             agent={"max_tokens": REPLY_TOKENS},
             search={"size": 8},
             run={"concurrency": flight},
@@ -129,12 +130,16 @@ def main() -> None:
         os.environ |= guard.environment(url)
         with guard.service() as service:
             client = service.create_sampling_client(base_model=MODEL).result()
+            began = time.process_time()
             with_focus(client, args.in_flight, replies)
+            between = time.process_time()
             ours, prompt_tokens = figures(url, args.in_flight, replies)
             asyncio.run(with_loop(client, args.in_flight, replies, prompt_tokens))
+            cpu = [1000 * seconds / replies for seconds in (between - began, time.process_time() - between)]
             plain, _ = figures(url, args.in_flight, replies)
     print(f"{args.in_flight} in flight, prompts of {prompt_tokens} tokens, replies of {REPLY_TOKENS}")
     print(f"replies/s: focus {ours:.1f}, plain loop {plain:.1f}, ratio {ours / plain:.2f}")
+    print(f"CPU ms of this process for a reply: focus {cpu[0]:.2f}, plain loop {cpu[1]:.2f}")
     sys.exit(ours < FLOOR * plain)
 
 

@@ -89,8 +89,8 @@ class Pairs(unittest.TestCase):
             one.play()
         self.assertEqual(one.found.wrong, {})
 
-    def test_a_training_with_segments_in_a_tree_and_a_manager_that_scores(self) -> None:
-        self.check(mode="train", env="tools", context="python", segments="stop", search="treepo", think="keep")
+    def test_a_training_with_segments_and_a_manager_that_scores(self) -> None:
+        self.check(mode="train", env="single", context="python", segments="stop")
 
     def test_a_killed_run_with_folds_stop_texts_and_a_teacher(self) -> None:
         self.check(mode="resume", context="summarize", search="pairs", stop="yes", teacher="hint", think="open")

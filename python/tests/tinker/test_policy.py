@@ -207,7 +207,7 @@ class Sampling(WithServer):
         policy = self.policy()
         self.play(policy, context=manager, tasks={"count": 1}, search={"size": 1})
         score = scores[-1]  # The first ones are those of the rehearsal.
-        ids = next(one.prompt for one in self.server.record if one.prompt[-len(score.ids) :] == list(score.ids))
+        ids = next(one.prompt for one in self.server.record[::-1] if one.prompt[-len(score.ids) :] == list(score.ids))
         want = self.server.model.logprobs(ids[:-1], self.server.biases[policy.version])[-len(score.ids) :]
         np.testing.assert_allclose(score.logprobs, want[np.arange(len(want)), score.ids], atol=2e-4)
         self.assertEqual([list(top) for top in score.top], np.argsort(-want)[:, :2].tolist())

@@ -74,31 +74,43 @@ def write_completion(request: Request, weights: str) -> Json:
         "top_logprobs": [None] * len(unscored)
         + [{f"token_id:{one}": value for one, value in token.top.items()} for token in tokens],
     }
-    return _answer(request, [] if request.scores else tokens, weights, logprobs)
+    return _answer_with(request, [] if request.scores else tokens, weights, logprobs)
+
+
+def write_reply(request: Request, ids: list[int], logprobs: list[float], weights: str) -> Json:
+    """Returns the answer of /v1/completions for a reply that has come whole. It makes no object for each token."""
+    return _answer(request, ids, weights, {"token_logprobs": logprobs})
 
 
 def write_generate(request: Request, weights: str) -> Json:
     """Returns the answer of /inference/v1/generate. weights: the name of the weights' version."""
     tokens = list(request.tokens)  # The tokens are copied, because the engine may add one more after an abort.
     if not request.scores:
-        return _answer(request, tokens, weights, {"content": [{"logprob": token.logprob} for token in tokens]})
+        return _answer_with(request, tokens, weights, {"content": [{"logprob": token.logprob} for token in tokens]})
     scores = [
         {one: {"logprob": value} for one, value in (token.top | {token.id: token.logprob}).items()} for token in tokens
     ]
     return _answer(request, [], weights, {"content": []}) | {"prompt_logprobs": [None, *scores]}
 
 
-def _answer(request: Request, sampled: Sequence[Token], weights: str, logprobs: Json) -> Json:
+def _answer_with(request: Request, sampled: Sequence[Token], weights: str, logprobs: Json) -> Json:
+    masks = [token.kept for token in sampled if token.kept]
+    return _answer(request, [token.id for token in sampled], weights, logprobs, masks)
+
+
+def _answer(
+    request: Request, ids: list[int], weights: str, logprobs: Json, masks: Sequence[Sequence[int]] = ()
+) -> Json:
     choice = {
-        "token_ids": [token.id for token in sampled],
+        "token_ids": ids,
         "logprobs": logprobs,
-        "sampling_mask": [token.kept for token in sampled if token.kept] or None,
+        "sampling_mask": masks or None,
         "finish_reason": request.finish,
         "stop_reason": request.detail,
-        "weight_versions": [{"version": weights, "start": 0, "end": len(sampled)}],
+        "weight_versions": [{"version": weights, "start": 0, "end": len(ids)}],
     }
     return {
         "choices": [choice],
         "prompt_token_ids": request.prompt,
-        "usage": {"prompt_tokens": len(request.prompt), "completion_tokens": len(sampled)},
+        "usage": {"prompt_tokens": len(request.prompt), "completion_tokens": len(ids)},
     }

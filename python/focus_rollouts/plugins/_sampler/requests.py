@@ -41,10 +41,6 @@ class Failed(Exception):
         self.status = status
 
 
-# The job waits for a model that is "unavailable", sends a request again that has "failed", and stops at "denied".
-_STATUS = {"unavailable": 503, "failed": 500, "denied": 422}
-
-
 @dataclasses.dataclass(eq=False)
 class Request:
     """Asks for a reply, or with `scores` for the logprobs of each id of the prompt but the first. The engine fills `tokens`."""
@@ -82,8 +78,7 @@ class Request:
     def end(self, finish: str, detail: int | str | None = None) -> None:
         """Ends the request, so that the server sends its answer. Only the first call counts.
 
-        finish: "stop", "length" or "abort", as in vLLM. With "refused", "unavailable", "failed" or "denied", the
-        answer is an error.
+        finish: "stop", "length" or "abort", as in vLLM. With "refused" or "unavailable", the answer is an error.
         detail: the stop id, the stop string, or the text of the error.
         """
         with self._ending:
@@ -91,13 +86,6 @@ class Request:
                 self.finish = finish
                 self.detail = detail
                 self.ended.set()
-
-    def check_answered(self) -> None:
-        """Raises the error with which the request has ended, if any."""
-        if self.finish == "refused":
-            raise Refused(self.detail)
-        if self.finish in _STATUS:
-            raise Failed(_STATUS[self.finish], self.detail)
 
 
 class Queue:

@@ -13,7 +13,7 @@ from ..._warnings import warn
 from . import dialect
 from .dialect import Json
 from .listener import Listener
-from .requests import Engine, Queue, Request, SteppingEngine
+from .requests import Engine, Failed, Queue, Refused, Request, SteppingEngine
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -137,5 +137,8 @@ class Server(Listener):
         while not request.ended.wait(_WARN_AFTER):
             if time.monotonic() - self._idle_since >= _WARN_AFTER:
                 warn("sampler-blocked", _BLOCKED, stacklevel=1)
-        request.check_answered()
+        if request.finish == "refused":
+            raise Refused(request.detail)
+        if request.finish == "unavailable":
+            raise Failed(503, request.detail)
         return write(request, self._weights)

@@ -1,4 +1,4 @@
-"""Turns a request into a call of the SDK, and the call's result or error into the request's end."""
+"""Turns a request into a call of the SDK, and the call's result or error into the job's answer."""
 
 from __future__ import annotations
 
@@ -6,11 +6,15 @@ import concurrent.futures
 
 import tinker
 
-from .._sampler.requests import Request, Token
+from .._sampler import dialect
+from .._sampler.dialect import Json
+from .._sampler.requests import Failed, Request, Token
 from .checkpoints import without_key
 
 # SkyRL's server keeps seeds in 32 bits.
 _SEEDS = 2**31
+# What the job does after each status: it waits for the service, sends the request again, or stops.
+WAIT, _REPEAT, _STOP = 503, 500, 422
 _ADVICE = {
     401: "Set TINKER_API_KEY to a valid key",
     402: "The budget is spent, and the SDK has waited for more as long as the service allows",
@@ -48,22 +52,22 @@ def _parameters(request: Request) -> tinker.SamplingParams:
     )
 
 
-def receive(request: Request, response: tinker.SampleResponse) -> None:
-    """Ends a request with the service's answer. It raises an error if that answer is of no use."""
+def answer(request: Request, response: tinker.SampleResponse, weights: str) -> Json:
+    """Returns the answer to a request. It raises an error if the service's response is of no use."""
     if request.scores:
         request.tokens = _scores(request, response)
         request.end("length")
-        return
+        return dialect.write_completion(request, weights)
     [reply] = response.sequences
-    if not reply.tokens or len(reply.logprobs or ()) != len(reply.tokens):
+    ids, logprobs = reply.tokens, reply.logprobs or []
+    if not ids or len(logprobs) != len(ids):
         raise _Unusable("a reply has no tokens, or not one logprob for each token")
-    for one, logprob in zip(reply.tokens, reply.logprobs or ()):
-        request.tokens.append(Token(one, logprob, {}))
-        # With stop texts the service does not know the stop ids, so it may have sampled on.
-        if one in request.stop_ids:
-            request.end("stop", one)
-            return
-    if reply.stop_reason == "length":
+    if stops := set(request.stop_ids).intersection(ids):
+        # With stop texts the service does not know the stop ids, so it may have sampled on after one.
+        length = min(map(ids.index, stops)) + 1
+        ids, logprobs = ids[:length], logprobs[:length]
+        request.end("stop", ids[-1])
+    elif reply.stop_reason == "length":
         request.end("length")
     elif request.stop_strings:
         request.end("stop", "a stop text")  # The job finds out which one, and checks that the ids have it.
@@ -71,6 +75,7 @@ def receive(request: Request, response: tinker.SampleResponse) -> None:
         request.end("stop")  # Only the job's probe sends no stops. A service may then use its own end token.
     else:
         raise _Unusable("a reply has stopped without a stop id at its end, so its last token is unknown")
+    return dialect.write_reply(request, ids, logprobs, weights)
 
 
 def _scores(request: Request, response: tinker.SampleResponse) -> list[Token]:
@@ -89,8 +94,8 @@ def _scores(request: Request, response: tinker.SampleResponse) -> list[Token]:
     return tokens
 
 
-def fail(request: Request, error: BaseException, client: tinker.SamplingClient) -> None:
-    """Ends a request with an error of the SDK.
+def failure(error: BaseException, client: tinker.SamplingClient) -> Failed:
+    """Returns what the job is told about an error of the SDK.
 
     The SDK itself waits for a full queue, and repeats a request after a lost connection, a lost result or the statuses
     408, 409, 429 and 5xx. It gives up after two hours without any reply, or after an hour of status 402.
@@ -99,10 +104,9 @@ def fail(request: Request, error: BaseException, client: tinker.SamplingClient) 
     status = getattr(error, "status_code", 0) or getattr(error.__cause__, "status_code", 0)
     text = without_key(f"Tinker: {str(error) or type(error).__name__}", client)
     if isinstance(error, tinker.APIConnectionError) or status in (408, 409, 429) or status >= 500:
-        request.end("unavailable", text)
-    elif status == 410 or isinstance(error, tinker.RequestFailedError) and error.category != "user":
-        request.end("failed", text)
-    else:
-        # The job has checked each request, so none is at fault. To drop just those that are refused, such as the longest,
-        # would bias the data. The advice comes first, because the job shortens the text.
-        request.end("denied", f"{_ADVICE[status]}. {text}" if status in _ADVICE else text)
+        return Failed(WAIT, text)
+    if status == 410 or isinstance(error, tinker.RequestFailedError) and error.category != "user":
+        return Failed(_REPEAT, text)
+    # The job has checked each request, so none is at fault. To drop just those that are refused, such as the longest,
+    # would bias the data. The advice comes first, because the job shortens the text.
+    return Failed(_STOP, f"{_ADVICE[status]}. {text}" if status in _ADVICE else text)

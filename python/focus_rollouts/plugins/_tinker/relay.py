@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import functools
 import threading
-from concurrent.futures import Future, wait
+from concurrent.futures import CancelledError, Future, wait
 
 import tinker
 
@@ -15,13 +14,12 @@ from .._sampler.requests import Failed, Request
 from . import calls
 from .checkpoints import Checkpoint
 
-_CLOSED = "the TinkerPolicy is closed"
-
 
 class Relay(Listener):
-    """Starts each request when it arrives, and answers when the SDK calls back.
+    """Starts each request when it arrives. The thread of its connection then sleeps until the SDK has the result.
 
-    It needs no thread of the trainer, so a job with staleness samples while the trainer waits for its update.
+    No request waits for another, and nothing polls. It needs no thread of the trainer, so a job with staleness samples
+    while the trainer waits for its update.
     """
 
     vocabulary = 2**31  # The job checks the ids against the tokenizer.
@@ -41,11 +39,7 @@ class Relay(Listener):
         checkpoint = self.checkpoint
         match route:
             case "POST /v1/completions":
-                request = dialect.read_completion(body, self)
-                self._start(request, checkpoint.client)
-                request.ended.wait()
-                request.check_answered()
-                return dialect.write_completion(request, checkpoint.name)
+                return self._ask(dialect.read_completion(body, self), checkpoint)
             case "GET /v1/models":
                 # By the root, a run notices that it is resumed with another checkpoint.
                 about = {"owned_by": "focus-tinker", "root": checkpoint.name, "max_model_len": self.window}
@@ -68,25 +62,25 @@ class Relay(Listener):
         with self._lock:
             return list(self._open)
 
-    def _start(self, request: Request, client: tinker.SamplingClient) -> None:
-        with self._lock:
-            if self._closed:
-                raise Failed(503, _CLOSED)
-            call = calls.send(client, request)
-            self._open.add(call)
-        call.add_done_callback(functools.partial(self._finish, request, client))
-
-    def _finish(self, request: Request, client: tinker.SamplingClient, call: Future[tinker.SampleResponse]) -> None:
-        with self._lock:
-            self._open.discard(call)
-        if call.cancelled():
-            request.end("unavailable", _CLOSED)
-            return
+    def _ask(self, request: Request, checkpoint: Checkpoint) -> Json:
         try:
-            response = call.result()
+            response = self._result(calls.send(checkpoint.client, request))
             with self._lock:
                 self.read += len(request.prompt)
                 self.sampled += sum(len(reply.tokens) for reply in response.sequences)
-            calls.receive(request, response)
-        except Exception as error:  # noqa: BLE001 (an error in a callback would be lost, and the request would never end)
-            calls.fail(request, error, client)
+            return calls.answer(request, response, checkpoint.name)
+        except CancelledError:
+            raise Failed(calls.WAIT, "the TinkerPolicy is closed") from None
+        except Exception as error:  # noqa: BLE001 (the SDK has no common class for its errors)
+            raise calls.failure(error, checkpoint.client) from None
+
+    def _result(self, call: Future[tinker.SampleResponse]) -> tinker.SampleResponse:
+        with self._lock:
+            self._open.add(call)
+        try:
+            if self._closed:  # `close` may have looked for open calls just before
+                call.cancel()
+            return call.result()
+        finally:
+            with self._lock:
+                self._open.discard(call)
