@@ -36,7 +36,8 @@ def say(prompt: str, seed: int) -> str:
     if "Fetch parcel" not in prompt:  # a probe of focus
         return f"{draw.randrange(10**8):08}{tokens.END}"
     if prompt.count(tokens.REPLY) == 1:
-        return tokens.call("fetch", f'{{"ticket": "t{draw.randrange(10**12)}"}}') + tokens.END
+        call: str = tokens.call("fetch", f'{{"ticket": "t{draw.randrange(10**12)}"}}')
+        return f"{call}{tokens.END}"
     return f"{'got' if PARCEL in prompt else 'lost'} {draw.randrange(4096)}{tokens.END}"
 
 

@@ -102,17 +102,17 @@ class Night:
         self.servers = [self.pod(f"server-{i}", sys.executable, HERE / "mock_vllm.py", ports[i]) for i in range(2)]
         if any(fault.needs_nats for fault in self.faults):
             ports += self.start_nats()
-            urls = [f"nats://127.0.0.1:{port}" for port in ports[2:]]
-            meeting = "queue", urls[0]
+            url = ",".join(f"nats://127.0.0.1:{port}" for port in ports[2:])
+            meeting = "queue", url
         else:
             meeting = "listen", f"127.0.0.1:{self.reserve_port()}"
-            urls = [f"nats://{meeting[1]}"] * 3
+            url = f"nats://{meeting[1]}"
         self.wait_until(lambda: all(map(listens, ports)), "the servers start")
         self.trainer_command = sys.executable, HERE / "trainer.py", *meeting
         self.trainer = self.pod("trainer", *self.trainer_command)
         self.workers = [
             self.pod(name, os.environ["FOCUS"], "work", url, "--name", name, "--dir", name)
-            for name, url in zip(("worker-0", "worker-1"), urls[1:])
+            for name in ("worker-0", "worker-1")
         ]
 
     def write_job(self, ports: list[int]) -> None:

@@ -46,7 +46,7 @@ def train(job: Job, steps: list[Any], weights: list[int]) -> None:
 
 
 def main(keyword: str, address: str) -> None:
-    first = {"steps": [], "weights": [model.FIRST_WEIGHTS], "state": None}
+    first: dict[str, Any] = {"steps": [], "weights": [model.FIRST_WEIGHTS], "state": None}
     checkpoint = json.loads(CHECKPOINT.read_text()) if CHECKPOINT.exists() else first
     steps, weights = checkpoint["steps"], checkpoint["weights"]
     queue: dict[str, Any] = {keyword: address}
