@@ -166,7 +166,9 @@ def main() -> None:
     parser.add_argument("--rollouts", type=int, default=20_000, help="those of the young run")
     parser.add_argument("--only", nargs="*", choices=FLOORS, default=list(FLOORS))
     parser.add_argument(
-        "--check", action="store_true", help="fail if a floor is missed; small runs are too noisy for it"
+        "--check",
+        action="store_true",
+        help="fail if a floor is missed; a small run does not fill the heap, so it misses those of memory",
     )
     args = parser.parse_args()
     folder = args.folder.resolve()

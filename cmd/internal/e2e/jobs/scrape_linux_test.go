@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -24,12 +25,17 @@ func bytesRead(t *testing.T, pid int) (n int64) {
 	return n
 }
 
-func TestScrapesReadLessThanTheShardsOfARun(t *testing.T) {
+func TestAScrapeReadsNeitherShardsNorTheManifest(t *testing.T) {
 	slowtest.Mark(t)
+	const shardBytes = 1 << 20
 	dir := t.TempDir()
-	require.NoError(t, viewtest.Run{ID: "0123456789", Tasks: 500, Size: 8, ShardBytes: 1 << 20}.Write(dir))
-	run, err := dataset.Read(dir)
+	require.NoError(t, viewtest.Run{ID: "0123456789", Tasks: 100, Size: 8, ShardBytes: shardBytes}.Write(dir))
+	// An index is read in the background, at a time that no test knows. But the manifest comes first, so it gets the
+	// size that it has in a long training.
+	path := filepath.Join(dir, dataset.ManifestName)
+	manifest, err := os.ReadFile(path)
 	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, append(manifest, strings.Repeat(" ", shardBytes)...), 0o600))
 
 	addresses := make(chan string, 1)
 	viewer := exec.Command(focusProgram(t), "view", dir, "--addr=127.0.0.1:0")
@@ -42,9 +48,6 @@ func TestScrapesReadLessThanTheShardsOfARun(t *testing.T) {
 	slowtest.WaitUntil(t, "the viewer has an address", func() bool { return len(addresses) > 0 })
 	base, key, _ := strings.Cut(<-addresses, "?key=")
 
-	// An index would be read in the background, so the later scrapes give it time.
-	for range 20 {
-		require.Contains(t, page(t, base+"metrics", key), "focus_rollouts_scored_total")
-	}
-	require.Less(t, bytesRead(t, viewer.Process.Pid), run.Manifest.Pairs()[0].Bytes())
+	require.Contains(t, page(t, base+"metrics", key), "focus_rollouts_scored_total")
+	require.Less(t, bytesRead(t, viewer.Process.Pid), int64(shardBytes/4))
 }
