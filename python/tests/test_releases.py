@@ -29,7 +29,7 @@ def installed(**versions):
 class ReleasesTest(unittest.TestCase):
     def test_each_plug_in_refuses_an_old_release(self):
         old = {"trl": "1.9.2", "verl": "0.8.0", "skyrl": "0.2.1", "slime": "0.2.0", "miles": "0.0.9"}
-        for name, version in old.items():
+        for name, version in (old | {"tinker": "0.38.0"}).items():
             with (
                 self.subTest(name),
                 installed(**{name: version}),
@@ -63,7 +63,7 @@ class ReleasesTest(unittest.TestCase):
 
     def test_the_extras_have_the_tested_ranges(self):
         self.assertEqual(PROJECTS[1]["optional-dependencies"], EXTRAS)
-        for name in "trl", "verl", "skyrl":
+        for name in "trl", "verl", "skyrl", "tinker":
             for library in getattr(_releases, name.upper()):
                 self.assertIn(library.requirement, EXTRAS[name])
         for library in _releases.TRL:

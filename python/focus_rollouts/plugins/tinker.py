@@ -6,14 +6,17 @@ import os
 from collections.abc import Callable, Iterable
 from typing import Any, Self
 
-import tinker
-
 from .. import _across, trainers
 from .._forms import ServedPolicy
 from ..job import Job
 from ..row import Row, trainable, weighted
-from ._tinker import checkpoints
-from ._tinker.relay import Relay
+from . import _releases
+
+with _releases.checked(_releases.TINKER):
+    import tinker
+
+    from ._tinker import checkpoints
+    from ._tinker.relay import Relay
 
 __all__ = ["TinkerPolicy"]
 
