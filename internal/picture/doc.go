@@ -11,6 +11,7 @@
 //  3. The hash covers the bytes that are sent and stored.
 //  4. A [Store] has a file on its disk before Put returns, so a row or a log may name it afterwards.
 //  5. Bytes that are read from a disk are checked against their hash. Put replaces a file that fails this check.
+//  6. Only [Store.DeleteBefore] deletes a file, and never while a picture in memory reads it from that Store.
 //
 // A picture from a tool:
 //

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/singleflight"
 
@@ -26,7 +27,7 @@ const TempPrefix = "tmp-"
 var ErrDamaged = errors.New("the file is damaged, because its name is not its SHA-256")
 
 // Remedy says what to do about a stored picture that is missing or damaged.
-const Remedy = "copy the run again with its folder " + Folder + "/, or build a new run from it with --reuse"
+const Remedy = "copy the run again with its folder " + Folder + "/, or build a new run from it with `focus run JOB --reuse RUN`"
 
 // Store is the pictures of one run. It is safe for concurrent use. It makes its folder for the first picture.
 type Store struct {
@@ -34,6 +35,8 @@ type Store struct {
 	// noun and remedy are for errors.
 	noun, remedy string
 	writing      singleflight.Group
+	usage        usage
+	written      atomic.Int64
 }
 
 // NewStore returns the store of the run in a folder.
@@ -73,13 +76,17 @@ func (s *Store) Read(sha256 string) ([]byte, error) {
 // Has reports whether the store has the right bytes for a hash. It reads them, because a copy of a run can have
 // a file that is cut.
 func (s *Store) Has(sha256 string) bool {
-	_, err := s.Read(sha256)
+	s.usage.note(sha256, 0, nil) // first, because whoever asks relies on the answer
+	data, err := s.Read(sha256)
+	s.usage.note(sha256, len(data), nil)
 	return err == nil
 }
 
 // Attach returns p with the store's file as its bytes. It is for a picture that was read from a row or a log.
 func (s *Store) Attach(p rollout.Picture) rollout.Picture {
-	p.File = &file{store: s, sha256: p.SHA256}
+	reader := &file{store: s, sha256: p.SHA256}
+	s.usage.note(p.SHA256, 0, reader)
+	p.File = reader
 	return p
 }
 
@@ -107,6 +114,9 @@ func (s *Store) Offload(p rollout.Picture) error {
 	f, ours := p.File.(*file)
 	if ours && f.isIn(s) {
 		return nil
+	}
+	if ours {
+		s.usage.note(p.SHA256, 0, f) // first, so that the file is not deleted between the two steps
 	}
 	if err := s.Put(p); err != nil {
 		return err
@@ -141,6 +151,8 @@ func (s *Store) write(p rollout.Picture) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(temp.Name()))
 	}
+	s.usage.note(p.SHA256, len(data), nil)
+	s.written.Add(int64(len(data)))
 	return syncFolder(s.dir)
 }
 
