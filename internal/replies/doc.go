@@ -21,6 +21,7 @@
 //  8. After an error in writing, [Log.Failed] is closed and nothing more is written.
 //  9. A picture is in the store of the run before a request has it or an entry names it. Its bytes then leave the
 //     memory. An entry whose pictures are lost counts as missing.
+//  10. [Resume] reads no entry before its [Bookmark], so its work does not grow with the finished tasks.
 //
 // A job opens the log and asks it before the policy:
 //

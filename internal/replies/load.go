@@ -6,16 +6,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 )
 
-// load reads all files of a folder in order. It returns the number of the next file.
-func (l *Log) load(dir string, by origin) (int, error) {
+// load reads all files of a folder in order, from a bookmark on. It returns the number of the next file.
+func (l *Log) load(dir string, by origin, from Bookmark) (int, error) {
 	paths, next, err := logsIn(dir)
 	if err != nil {
 		return 0, err
 	}
 	for _, path := range paths {
-		if err := l.loadFile(path, by); err != nil {
+		if err := l.loadFile(path, by, from); err != nil {
 			return 0, err
 		}
 	}
@@ -41,7 +43,7 @@ func logsIn(dir string) (paths []string, next int, err error) {
 func fileName(n int) string { return fmt.Sprintf("%06d.log", n) }
 
 // loadFile adds the entries of a file to the index. Damage is not an error.
-func (l *Log) loadFile(path string, by origin) error {
+func (l *Log) loadFile(path string, by origin, from Bookmark) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("open the log of replies: %w", err)
@@ -50,8 +52,12 @@ func (l *Log) loadFile(path string, by origin) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("open the log of replies: %w", err), f.Close())
 	}
+	number, _ := strconv.Atoi(strings.TrimSuffix(filepath.Base(path), ".log")) // logsIn has checked the name
+	l.unsettled.nameFile(len(l.files), number)
+	needed, skipped := withoutEntriesBefore(f, from.neededFrom(number, info.Size()), info.Size())
 	entries := 0
-	header, read := scan(f, func(n name, p place) {
+	header, read := scan(needed, func(n name, p place) {
+		p.offset += skipped
 		if by == another && p.kind == kindSent && l.index[n.task][n.request].answers() {
 			return // one run was stopped during this request, but another one has its reply
 		}
@@ -62,13 +68,18 @@ func (l *Log) loadFile(path string, by origin) error {
 	if header != nil && header.Format != Format {
 		return errors.Join(fmt.Errorf("%s has format %d, but this focus reads format %d: use the focus that wrote it, or delete the file so that its replies are asked for again", path, header.Format, Format), f.Close())
 	}
+	if header != nil {
+		read += skipped
+	}
 	if lost := info.Size() - read; lost > 0 {
 		l.lost = append(l.lost, Loss{File: path, Bytes: lost, Size: info.Size()})
+	}
+	if header != nil && (entries > 0 || skipped > 0) {
+		l.differences = append(l.differences, header.Differences(l.header)...)
 	}
 	if entries == 0 {
 		return f.Close()
 	}
-	l.differences = append(l.differences, header.Differences(l.header)...)
 	l.files = append(l.files, f)
 	return nil
 }

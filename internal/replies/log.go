@@ -76,6 +76,8 @@ type Log struct {
 	closed bool
 	// ends has the functions of [Answers.AtEnd].
 	ends map[rollout.TaskID][]func()
+	// unsettled is nil unless the log comes from [Resume].
+	unsettled *unsettled
 }
 
 // place says where an entry is.
@@ -124,6 +126,16 @@ type Counts struct {
 // Open opens the log in dir. The folder is made with the first entry. The log also answers
 // from the folders of other runs, and copies what is used of them. The pictures of each log lie beside its folder.
 func Open(dir string, h Header, others ...string) (*Log, error) {
+	return openLog(dir, h, nil, others)
+}
+
+// Resume is [Open] for a run that stores [Log.Bookmark] with its groups. It reads the log in dir from the last stored
+// bookmark on.
+func Resume(dir string, h Header, from Bookmark, others ...string) (*Log, error) {
+	return openLog(dir, h, &unsettled{from: from, numbers: map[int16]int{}, first: map[uint64]Bookmark{}}, others)
+}
+
+func openLog(dir string, h Header, u *unsettled, others []string) (*Log, error) {
 	l := &Log{
 		Create: func(path string) (io.WriteCloser, error) { return os.Create(path) },
 		Remove: os.Remove,
@@ -132,13 +144,23 @@ func Open(dir string, h Header, others ...string) (*Log, error) {
 	l.pictures = storeBeside(dir)
 	for _, other := range others {
 		l.otherPictures = append(l.otherPictures, storeBeside(other))
-		if _, err := l.load(other, another); err != nil {
+		if _, err := l.load(other, another, Bookmark{}); err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
 	}
+	var from Bookmark
+	if u != nil {
+		from = u.from
+	}
+	l.unsettled = u
+	l.resent += from.Resent
 	var err error
-	if l.next, err = l.load(dir, earlier); err != nil {
+	if l.next, err = l.load(dir, earlier, from); err != nil {
 		return nil, errors.Join(err, l.Close())
+	}
+	// If somebody has deleted the log, a new file must not get a place before the bookmark.
+	for (Bookmark{File: l.next}).isBefore(from) {
+		l.next = max(l.next+1, from.File)
 	}
 	return l, nil
 }
@@ -208,6 +230,11 @@ func (l *Log) put(n name, p place) {
 	}
 	if old, ok := of[n.request]; ok && old.kind == kindSent && old.file != p.file {
 		l.resent++
+		l.unsettled.noteResent(old)
+	}
+	// [Log.send] keeps the place for a request of this life, whose entry can come after its task has ended.
+	if p.kind != kindSent || p.origin != ours {
+		l.unsettled.keep(n.task, p)
 	}
 	of[n.request] = p
 }

@@ -16,6 +16,9 @@ func storeBeside(dir string) *picture.Store { return picture.NewStore(filepath.D
 // Pictures returns the store of the run.
 func (l *Log) Pictures() *picture.Store { return l.pictures }
 
+// UsePictures gives the log the store of its run that others use too. Call it before the first entry.
+func (l *Log) UsePictures(s *picture.Store) { l.pictures = s }
+
 // offload moves a picture to the store of the run. An error stops the job, because no row may name a picture
 // that the store lacks, and the model is not the cause.
 func (l *Log) offload(p rollout.Picture) error { return blame.Mark(blame.Job, l.pictures.Offload(p)) }

@@ -16,6 +16,7 @@ func (l *Log) send(n name) *request {
 	defer l.mu.Unlock()
 	if l.RotateBytes == 0 && l.ready() {
 		l.sent = append(l.sent, r)
+		l.unsettled.keep(n.task, l.endOfFile())
 	}
 	return r
 }

@@ -77,6 +77,7 @@ func (l *Log) create() error {
 	if l.ownAt = slices.Index(l.files, nil); l.ownAt < 0 {
 		l.ownAt, l.files = len(l.files), append(l.files, nil)
 	}
+	l.unsettled.nameFile(l.ownAt, l.next)
 	l.own, l.files[l.ownAt], l.written, l.next = own, f, 0, l.next+1
 	l.buf = appendFrame(l.buf, kindHeader, name{}, l.header.encode())
 	return nil
