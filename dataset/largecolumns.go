@@ -46,7 +46,7 @@ func (l LargeColumns) checkResumed(m Manifest) error {
 	if (began == largeOnce) == (l == largeOnce) {
 		return nil
 	}
-	return fmt.Errorf("the run has begun with output.large_columns: %s, which cannot change: set that, or start a new run with --reuse", began)
+	return fmt.Errorf("the run has begun with output.large_columns: %s, which cannot change: set that, or start a new run", began)
 }
 
 // infoStart is the text with which the JSON of the column `info` begins, and noTask is the JSON of a zero [TaskInfo].
@@ -131,6 +131,7 @@ func (w *Writer) storeValues(values []largevalue.Value) error {
 		if err := w.columns.Put(rollout.Picture{SHA256: v.SHA256, File: v}); err != nil {
 			return err
 		}
+		w.noteFile(w.columns, v.SHA256)
 	}
 	return nil
 }

@@ -30,7 +30,8 @@ type Manifest struct {
 	// Finished says that the run was closed, complete or stopped early.
 	Finished bool    `json:"finished"`
 	Shards   []Shard `json:"shards"`
-	// Deleted counts the shards before these that [Config].MaxBytes had no room for.
+	// Deleted counts the shards that have left the run: [Config].MaxBytes had no room for them, or somebody has
+	// deleted them from an endless run.
 	Deleted int `json:"deleted_shards,omitempty"`
 	// Counts is what the job counted in the groups of all shards, also deleted ones. Older
 	// manifests do not have it.

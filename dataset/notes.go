@@ -9,7 +9,7 @@ import (
 	"focus/rollout"
 )
 
-// These folders of a run have a JSON file with extra information for each pair of shards. The files only serve reports:
+// These folders of a run have a JSON file with extra information for each pair of shards. The files serve reports or save work:
 // they are not in the manifest or the digest, and a run is whole without them.
 const (
 	// unplayedDir has the rollouts that failed before their first turn. Such a rollout has no row, and nodes do not
@@ -18,7 +18,11 @@ const (
 	// secondsDir has the measured times of rollouts, from [Rows].Seconds. They are kept out of the rows, where they
 	// would make equal runs differ.
 	secondsDir = "seconds"
+	// usesDir has a [fileList] for each pair.
+	usesDir = "uses"
 )
+
+var notesDirs = [...]string{unplayedDir, secondsDir, usesDir}
 
 // secondsOfTrees has [Rows].Seconds of each tree.
 type secondsOfTrees map[rollout.TreeID]map[int32]rollout.Seconds

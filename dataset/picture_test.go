@@ -194,7 +194,7 @@ func TestVerifyReadsEachPicture(t *testing.T) {
 		details[p.File] += p.String()
 	}
 	require.Len(t, details, 2)
-	const remedy = ": copy the run again with its folder pictures/, or build a new run from it with --reuse"
+	const remedy = ": copy the run again with its folder pictures/, or build a new run from it with `focus run JOB --reuse RUN`"
 	require.Equal(t, red+": a training sequence names this image, but the file is missing"+remedy, details[red])
 	require.Equal(t, green+": the file is damaged, because its name is not its SHA-256"+remedy, details[green])
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"iter"
 	"os"
 	"path/filepath"
@@ -191,11 +192,17 @@ func readStream(in io.Reader, mem memory.Allocator, use func(*ipc.Reader, *meter
 	return use(rd, at)
 }
 
+// afterDeleting tells somebody who has deleted a shard on purpose how the run becomes readable again.
+const afterDeleting = "A training takes a deleted shard out of its manifest when it goes on, and the rest can then be read"
+
 // prove opens a file and checks its size and hash.
 func prove(dir string, s Shard, written receipt) (*os.File, error) {
 	f, err := os.Open(filepath.Join(dir, filepath.FromSlash(s.Name)))
 	if err != nil && s.deletedFrom(dir) {
 		return nil, fmt.Errorf("read %s: %w", s.Name, ErrDeleted)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read %s: %w: %w. %s", s.Name, ErrDamaged, err, afterDeleting)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w: %w", s.Name, ErrDamaged, err)

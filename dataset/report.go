@@ -105,7 +105,7 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 	fmt.Fprintf(&b, "run       %s, %s, format %d, %d files, %d bytes\n", r.RunID, r.State.words(), r.Format, r.Shards, r.Bytes)
 	if r.Deleted > 0 {
-		fmt.Fprintf(&b, "deleted   %d older files, to stay below output.max_mib\n", r.Deleted)
+		fmt.Fprintf(&b, "deleted   %d older files, by hand or to stay below output.max_mib\n", r.Deleted)
 	}
 	fmt.Fprintf(&b, "rollouts  %d in %d trees of %d groups; %d failed, %d unscored\n", r.Rollouts, r.Trees, r.Groups, r.Failed, r.Unscored)
 	var kinds []string

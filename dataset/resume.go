@@ -1,15 +1,16 @@
 package dataset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
+	"focus/internal/notice"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -44,9 +45,12 @@ func Create(cfg Config) (*Writer, error) {
 	return start(cfg, Manifest{Shards: []Shard{}}, map[rollout.TreeID]bool{})
 }
 
-// Resume continues a run that was stopped or whose process died. It first reads and
-// checks every file in the manifest, and returns [ErrDamaged] if one is wrong. It deletes
-// the other files, so their rows must be written again.
+// Resume continues a run that was stopped or whose process died. It deletes the files that are
+// not in the manifest, so their rows must be written again.
+//
+// It returns [ErrDamaged] if a shard is missing or has the wrong size, or if a shard of nodes, which says
+// what the run has, is wrong in any way. [Verify] checks the rest. With [Config].ForgetTrees it reads no
+// rows, and goes on without shards that are missing.
 func Resume(cfg Config) (*Writer, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("resume run: %w", err)
@@ -66,7 +70,12 @@ func Resume(cfg Config) (*Writer, error) {
 	if changed == nil && m.Format >= oldestResumed {
 		cfg.format = m.Format
 	}
-	trees, err := committedTrees(cfg, m.Shards)
+	trees := map[rollout.TreeID]bool{}
+	if cfg.ForgetTrees {
+		err = checkNewestShard(cfg, m)
+	} else {
+		trees, err = committedTrees(cfg, m)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("resume run: %w", err)
 	}
@@ -75,7 +84,13 @@ func Resume(cfg Config) (*Writer, error) {
 
 // start deletes uncommitted files and writes the manifest. old is that of the run so far.
 func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, error) {
-	if err := sweep(cfg, old.Shards); err != nil {
+	w := &Writer{
+		cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, receipts: map[string]receipt{},
+		pictures: cmp.Or(cfg.Pictures, picture.NewStore(cfg.Dir)), columns: picture.NewColumnStore(cfg.Dir), warnings: notice.To(cfg.Notice),
+		pairBytes: map[int]int64{}, inherited: map[int]bool{}, openFiles: map[string]bool{},
+	}
+	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
+	if err := w.sweep(); err != nil {
 		return nil, err
 	}
 	for _, folder := range []string{picture.Folder, picture.ColumnFolder} {
@@ -83,55 +98,36 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 			return nil, err
 		}
 	}
-	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, pictures: picture.NewStore(cfg.Dir), receipts: map[string]receipt{}}
-	w.columns = picture.NewColumnStore(cfg.Dir)
-	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
+	if err := w.trackFiles(); err != nil {
+		return nil, err
+	}
 	if err := w.commit(); err != nil {
 		return nil, err
 	}
 	return w, nil
 }
 
-// committedTrees checks the committed files and returns the trees in them.
-func committedTrees(cfg Config, committed []Shard) (map[rollout.TreeID]bool, error) {
-	run := &Run{Dir: cfg.Dir, Manifest: Manifest{RunID: cfg.Metadata.RunID, Shards: committed}, mem: cfg.mem}
-	var other error
-	run.seen = func(s Shard, md Metadata, format int) {
-		switch {
-		case format != cfg.format:
-			other = fmt.Errorf("%s has format %d, and this focus writes %d: finish the run with the version that started it", s.Name, format, cfg.format)
-		case !md.equal(cfg.Metadata):
-			other = fmt.Errorf("%s was written with another config, model or template; use those of the run, or another directory", s.Name)
-		}
-	}
-	trees := map[rollout.TreeID]bool{}
-	for n, err := range run.Nodes() {
-		if err != nil {
-			return nil, err
-		}
-		trees[n.Tree] = true
-	}
-	for _, s := range run.shards(tableSamples) {
-		if f, err := prove(cfg.Dir, s, receipt{}); err != nil {
-			return nil, err
-		} else if err := f.Close(); err != nil {
-			return nil, err
-		}
-	}
-	return trees, other
-}
-
 // sweep deletes temporary and uncommitted files of this package. It leaves all
 // other files.
-func sweep(cfg Config, committed []Shard) error {
+func (w *Writer) sweep() error {
+	cfg := w.cfg
 	dir := filepath.Join(cfg.Dir, shardsDir)
 	names, err := list(dir)
 	if err != nil {
 		return err
 	}
-	garbage := slices.DeleteFunc(committedNames(names), func(name string) bool {
-		return slices.ContainsFunc(committed, func(s Shard) bool { return s.Name == shardsDir+"/"+name })
-	})
+	listed := w.manifest.listed()
+	var garbage []string
+	var deleted []Shard
+	for _, name := range committedNames(names) {
+		switch path := shardsDir + "/" + name; {
+		case listed[path]:
+		case w.manifest.mayHaveDeleted(path):
+			deleted = append(deleted, Shard{Name: path})
+		default:
+			garbage = append(garbage, name)
+		}
+	}
 	for _, name := range names {
 		if strings.HasSuffix(name, tmpSuffix) {
 			garbage = append(garbage, name)
@@ -146,7 +142,10 @@ func sweep(cfg Config, committed []Shard) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("delete %s: %w", filepath.Join(cfg.Dir, ManifestName+tmpSuffix), err)
 	}
-	return nil
+	if cfg.MaxBytes <= 0 {
+		return nil // such a shard can be one that somebody has brought back from an archive
+	}
+	return w.deleteShards(deleted)
 }
 
 // tempPicture matches the name of a picture that a killed process has not finished.

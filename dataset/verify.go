@@ -36,8 +36,39 @@ func (w *Writer) Verify() (Report, error) {
 	return verify(w.cfg.Dir, uncleared{recycled}, recentIDs, w.receipts)
 }
 
+// VerifyNewest is [Writer.Verify] for an endless run, whose end must not take longer with its age. It checks only the
+// last shards that this writer has closed, as many as fit into 256 MiB, and at least one pair. The report describes
+// only these.
+func (w *Writer) VerifyNewest() (Report, error) {
+	m, err := readManifest(w.cfg.Dir)
+	if err != nil {
+		return Report{}, fmt.Errorf("verify: %w", err)
+	}
+	missing, err := w.missingPairs()
+	if err != nil {
+		return Report{}, fmt.Errorf("verify: %w", err)
+	}
+	const most = 256 << 20
+	from, size := m.next(), int64(0)
+	for _, p := range slices.Backward(m.Pairs()) {
+		_, isOwn := w.receipts[nameShard(tableNodes, p.Number)]
+		isFull := size > 0 && size+p.Bytes() > most
+		if !isOwn || isFull || missing[p.Number] != "" {
+			break
+		}
+		from = p.Number
+		size += p.Bytes()
+	}
+	return verifyFrom(w.cfg.Dir, from, uncleared{recycled}, recentIDs, w.receipts)
+}
+
 // verify keeps about maxIDs ids in memory.
 func verify(dir string, mem memory.Allocator, maxIDs int, receipts map[string]receipt) (Report, error) {
+	return verifyFrom(dir, 0, mem, maxIDs, receipts)
+}
+
+// verifyFrom checks the pairs from the one with the number from on.
+func verifyFrom(dir string, from int, mem memory.Allocator, maxIDs int, receipts map[string]receipt) (Report, error) {
 	m, err := readManifest(dir)
 	if err != nil {
 		return Report{}, fmt.Errorf("verify: %w", err)
@@ -57,6 +88,12 @@ func verify(dir string, mem memory.Allocator, maxIDs int, receipts map[string]re
 	}
 	v.run.seen = v.metadata
 	v.unexpected()
+	m.Shards = slices.DeleteFunc(m.Shards, func(s Shard) bool {
+		_, number, _ := s.parse()
+		return number < from
+	})
+	v.run.Manifest = m
+	v.report.Shards = len(m.Shards)
 	for at := 0; at < len(m.Shards); {
 		_, number, _ := m.Shards[at].parse()
 		end := at
@@ -71,7 +108,7 @@ func verify(dir string, mem memory.Allocator, maxIDs int, receipts map[string]re
 	}
 	report, err := v.done()
 	if errors.Is(err, errRepeats) {
-		return verify(dir, mem, math.MaxInt, receipts) // to find the rows
+		return verifyFrom(dir, from, mem, math.MaxInt, receipts) // to find the rows
 	}
 	return report, err
 }
@@ -117,9 +154,11 @@ func (v *verifier) unexpected() {
 	if err != nil {
 		v.problem(shardsDir, -1, checkFile, "%v", err)
 	}
+	listed := v.run.Manifest.listed()
 	for _, name := range names {
 		path := shardsDir + "/" + name
-		if !slices.ContainsFunc(v.run.Manifest.Shards, func(s Shard) bool { return s.Name == path }) {
+		// Somebody may have deleted only one shard of a pair, and the other has left the manifest with it.
+		if !listed[path] && !v.run.Manifest.mayHaveDeleted(path) {
 			v.problem(path, -1, checkUnexpected, "the manifest does not list it")
 		}
 	}

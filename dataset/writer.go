@@ -4,11 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
+	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
+	"focus/internal/notice"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -32,11 +35,12 @@ type Config struct {
 	// LargeColumns says whether each row repeats the large values of its task. It cannot change once the run has a
 	// shard. Default: it does.
 	LargeColumns LargeColumns
-	// MaxBytes limits the closed shards together: the oldest are deleted, but never the
-	// newest. Default 0, no limit.
+	// MaxBytes limits the closed shards together with the run's pictures and large values: the oldest
+	// shards are deleted, with the files that only they name, but never the newest. Default 0, no limit.
 	MaxBytes int64
 	// ForgetTrees keeps the memory of an endless run flat. The writer then knows only the
-	// trees of its open shards, so the caller must never give it a tree twice.
+	// trees of its open shards, so the caller must never give it a tree twice. It does not need
+	// its old shards either, and takes those that somebody has deleted out of the manifest.
 	ForgetTrees bool
 	// Counts returns what the caller counted in the groups that it wrote so far, as
 	// JSON. The manifest has it together with the shards of these groups. Default
@@ -44,6 +48,11 @@ type Config struct {
 	Counts func() (json.RawMessage, error)
 	// FS is the file system. Default: that of the operating system.
 	FS FS
+	// Notice gets warnings about missing shards and about MaxBytes. Default: nobody does.
+	Notice io.Writer
+	// Pictures is set by a job whose rollouts keep their pictures in the run's folder, so that MaxBytes deletes
+	// none of these. Other callers leave it nil.
+	Pictures *picture.Store
 
 	mem memory.Allocator
 	// format is that of the files. A run that goes on keeps its own.
@@ -102,6 +111,19 @@ type Writer struct {
 	err      error
 	// receipts has those of the shards that this writer has closed, by name.
 	receipts map[string]receipt
+	warnings *notice.Channel
+	// sealedBytes is the size of the shards that this writer has closed.
+	sealedBytes int64
+
+	// The fields below serve MaxBytes. pairBytes has the size of each pair with its notes.
+	pairBytes map[int]int64
+	// keptBytes is the size of the run before the last commit deleted anything.
+	keptBytes int64
+	// inherited has the pairs of earlier processes whose files the stores do not know yet.
+	inherited map[int]bool
+	// openFiles has the hashes of the files that the open shards name, and openFileBytes is their size.
+	openFiles     map[string]bool
+	openFileBytes int64
 }
 
 // errClosed is returned after Close or Abort.
@@ -129,6 +151,7 @@ func (w *Writer) Write(r Rows) error {
 			w.err = err
 			return err
 		}
+		w.noteFile(w.pictures, p.SHA256)
 	}
 	if err := w.append(r, infos); err != nil {
 		w.err = err
@@ -141,7 +164,8 @@ func (w *Writer) Write(r Rows) error {
 	if len(r.Seconds) > 0 && len(r.Nodes) > 0 {
 		w.seconds[r.Nodes[0].Tree] = r.Seconds
 	}
-	if w.size() < w.cfg.ShardBytes {
+	// Pictures leave with their shards, so a pair of small rows must not name a large part of the limit.
+	if int64(w.size())+w.openFileBytes < int64(w.cfg.ShardBytes) {
 		return nil
 	}
 	return w.Seal()
@@ -149,6 +173,9 @@ func (w *Writer) Write(r Rows) error {
 
 // Trees returns the trees that were written, also before [Resume].
 func (w *Writer) Trees() map[rollout.TreeID]bool { return maps.Clone(w.trees) }
+
+// Counts returns the field of that name in the manifest, also from before [Resume].
+func (w *Writer) Counts() json.RawMessage { return slices.Clone(w.manifest.Counts) }
 
 func (w *Writer) append(r Rows, infos []infoJSON) error {
 	if err := w.open(&w.samples, tableSamples, len(r.Samples)); err != nil {
@@ -244,6 +271,10 @@ func (w *Writer) seal() error {
 		}
 		shards = append(shards, s.shard)
 		w.receipts[s.shard.Name] = s.receipt
+		w.sealedBytes += s.shard.Bytes
+	}
+	if err := w.sealFiles(Manifest{Shards: shards}.Pairs()[0]); err != nil {
+		return err
 	}
 	dir := filepath.Join(w.cfg.Dir, shardsDir)
 	if err := w.cfg.FS.SyncDir(dir); err != nil {

@@ -68,6 +68,15 @@ var (
 	NoLocks = define("no-locks",
 		"The file system has no locks, so two jobs could write the same run.",
 		"Start only one job in this folder, or use another file system.")
+	DiskFills = define("disk-fills",
+		"At the present rate, the run fills its disk before it ends.",
+		"Make room, or set `output.compression`. A training can set `output.max_mib`.")
+	SizeLimit = define("size-limit",
+		"The newest shards and the images in use do not fit into `output.max_mib`.",
+		"Raise the limit.")
+	ShardsMissing = define("shards-missing",
+		"Somebody has deleted shards of a training, which goes on without them.",
+		"Set `output.max_mib` instead. It deletes their images too.")
 	RepliesLost = define("replies-lost",
 		"Logged replies are damaged or gone, so the model is asked again.",
 		"If a reused run was moved, name its new place with `--reuse`. Otherwise check the disk.")

@@ -6,7 +6,7 @@ var (
 		"The run that Python reads has not begun, or is not complete.",
 		"Wait for the job, or continue it with `focus run JOB.yaml --resume`.")
 	_ = define("rows-deleted",
-		"The job has deleted training sequences before Python could read them.",
+		"Training sequences were deleted before Python could read them.",
 		"Raise `output.max_mib`, or read the run sooner.")
 	_ = define("groups-uneven",
 		"The groups have different sizes, and the trainer finds groups by position.",
