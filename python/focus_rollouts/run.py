@@ -257,7 +257,7 @@ class Run:
         except FileNotFoundError:
             now = self.manifest()
             if not now.get("deleted_shards") or shard in now["shards"]:
-                raise wrong from None
+                raise RunError(f"{wrong}. A training takes a deleted shard out of its manifest when it goes on") from None
             self._warn_of_gap()
             return
         with source:
@@ -283,10 +283,14 @@ class Run:
             manifest = self.manifest()
             shards = manifest["shards"]
             gone = manifest.get("deleted_shards", 0) - deleted
-            if gone > len(seen):
+            listed = {shard["name"] for shard in shards}
+            # Somebody can delete any shard of a training, not only the oldest.
+            kept = [shard for shard in seen if shard["name"] in listed]
+            gone_unseen = gone - (len(seen) - len(kept))
+            if gone_unseen > 0:
                 self._warn_of_gap()
-            seen, deleted = seen[gone:], deleted + gone
-            if gone < 0 or shards[: len(seen)] != seen:
+            seen, deleted = kept, deleted + gone
+            if gone_unseen < 0 or shards[: len(seen)] != seen:
                 raise RunError(f"{self.path} now has another run: start to read it again")
             for shard in shards[len(seen) :]:
                 if shard["name"].startswith(f"shards/{table}-"):
@@ -305,7 +309,7 @@ class Run:
             warn("run-incomplete", f"{self.path} is not complete, its state is {manifest['state']}: these were the training sequences until now", stacklevel=3)
 
     def _warn_of_gap(self) -> None:
-        warn("rows-deleted", f"training sequences of {self.path} are left out: the job has deleted their files to stay below output.max_mib", stacklevel=4)
+        warn("rows-deleted", f"training sequences of {self.path} are left out: their files were deleted, by hand or to stay below output.max_mib", stacklevel=4)
 
     def _wait_for_start(self) -> None:
         since = time.monotonic()
@@ -369,7 +373,7 @@ def _read_by_hash(run: pathlib.Path, folder: str, noun: str, sha256: str) -> byt
     try:
         content = path.read_bytes()
     except FileNotFoundError:
-        raise RunError(f"{path} is missing: copy the run again with its folder {folder}/, or look at it with focus verify") from None
+        raise RunError(f"{path} is missing: copy the run again with its folder {folder}/, or look at it with focus verify. With output.max_mib, those of old batches are deleted") from None
     if not has_hash(content, sha256):
         raise RunError(f"{path} is damaged: its name is not its SHA-256")
     return content

@@ -23,6 +23,7 @@ from focus_rollouts import (
     JobError,
     Run,
     RunError,
+    _pictures,
     _wire,
     pack,
     pictures,
@@ -32,7 +33,6 @@ from PIL import Image
 from shown import file_of, noise, pixels
 
 DATA = runs.REPOSITORY / "dataset/testdata"
-MARKS = ["<|vision_start|>", "<|vision_end|>", "<|image_pad|>", "<|video_pad|>"]
 
 
 def coloured(*names):
@@ -168,7 +168,7 @@ class Sent(unittest.TestCase):
 class Live(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        model = self.tokenizer()
+        model = shown.tokenizer(self.dir)
         policy = {"kind": "server", "url": self.enterContext(shown.server(model)), "tokenizer": str(model)}
         (self.dir / "job.yaml").write_text(
             json.dumps(
@@ -181,26 +181,6 @@ class Live(unittest.TestCase):
             )
         )
         self.job = self.enterContext(Job(self.dir / "job.yaml", out=self.dir / "run"))
-
-    def tokenizer(self):
-        """Returns the folder of the embedded model, with Qwen's tokens for pictures."""
-        folder = shutil.copytree(
-            runs.REPOSITORY / "policy/tinylm/model",
-            self.dir / "model",
-            ignore=shutil.ignore_patterns("*.safetensors", "config.json"),
-        )
-        tokenizer = json.loads((folder / "tokenizer.json").read_bytes())
-        last = max(*tokenizer["model"]["vocab"].values(), *(token["id"] for token in tokenizer["added_tokens"]))
-        tokenizer["added_tokens"] += [
-            {"id": number, "content": token, "special": True} for number, token in enumerate(MARKS, last + 1)
-        ]
-        (folder / "tokenizer.json").write_text(json.dumps(tokenizer))
-        (folder / "chat_template.jinja").write_text(
-            "{% for m in messages %}<|im_start|>{{ m.role }}\n{% if m.content is string %}{{ m.content }}{% else %}{% for part in m.content %}"
-            "{{ part.text if part.type == 'text' else '<|vision_start|><|image_pad|><|vision_end|>' }}{% endfor %}{% endif %}<|im_end|>\n{% endfor %}"
-            "{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
-        )
-        return folder
 
     def test_images_and_bytes_come_back_also_after_the_job_has_ended(self):
         question = {"prompt": "How many?", "answer": 1}
@@ -231,5 +211,5 @@ class Live(unittest.TestCase):
             .play([{"prompt": "How many?", "answer": 1, "image": noise(1)}])
             .rows()
         )
-        with mock.patch.object(_wire, "request", return_value=pyarrow.py_buffer(file_of(noise(2)))):
+        with mock.patch.object(_pictures, "request", return_value=pyarrow.py_buffer(file_of(noise(2)))):
             self.assertRaisesRegex(JobError, "damaged", pictures, row)

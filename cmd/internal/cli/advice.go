@@ -11,6 +11,28 @@ import (
 	"focus/dataset"
 )
 
+// adviceForFolderOfTraining has the advice for the errors for which [advised] would name --resume or --reuse, which
+// focus job lacks.
+func adviceForFolderOfTraining(err error) string {
+	switch {
+	case isOfDisk(err):
+		return "When the disk can be written to again, start the training again to resume it"
+	case wrapsAny(err, dataset.ErrDamaged, dataset.ErrHoldsRun):
+		return "Restore the run, or go on in a new output folder: the trainer's state says which tasks come next"
+	case errors.Is(err, job.ErrBadRow):
+		return "Go on without such rows with tasks.skip_bad_rows=true, or correct the file and use a new output folder"
+	}
+	return ""
+}
+
+// adviceToContinue says how the unfinished run in dir goes on.
+func adviceToContinue(dir string) string {
+	if described, err := rundir.Read(dir); err == nil && described.Driven {
+		return "start the training again to continue it"
+	}
+	return "continue it with focus run JOB.yaml --resume"
+}
+
 // advised adds the flags that help to an error of the run in dir. sum is empty if nothing was played.
 func advised(err error, dir string, sum job.Summary) error {
 	const elsewhere = "choose another folder with --out"

@@ -14,6 +14,14 @@ import (
 	"focus/dataset"
 )
 
+func TestErrorsOfATrainingNameNoFlagThatItLacks(t *testing.T) {
+	for _, cause := range []error{syscall.ENOSPC, dataset.ErrDamaged, job.ErrBadRow, errors.Join(dataset.ErrHoldsRun, rundir.ErrNoManifest)} {
+		err := advised(WithAdvice(cause, adviceForFolderOfTraining(cause)), "runs/a", job.Summary{})
+		require.NotContains(t, err.Error(), "--re")
+		require.Greater(t, len(err.Error()), len(cause.Error()), "it says what to do")
+	}
+}
+
 func TestErrorsOfARunNameTheFlagThatHelps(t *testing.T) {
 	for _, c := range []struct {
 		name, want string

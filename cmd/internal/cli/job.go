@@ -309,7 +309,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, plan *job.Plan, 
 		return WithAdvice(err, "Restore it, use a new output folder, or delete the run with replace=True")
 	}
 	sum.ResumeHelps = resumeHelps(sum, err)
-	return WithAdvice(err, adviceForTraining(sum))
+	return WithAdvice(err, cmp.Or(adviceForTraining(sum), adviceForFolderOfTraining(err)))
 }
 
 // evaluate is focus eval with the policy of the running job. It writes its run to dir.

@@ -41,7 +41,7 @@ longer.`,
 			solvedAbove := sync.OnceValue(func() float64 { return solvedAboveOf(args[0]) })
 			state, err := follow(ctx, args[0], func(g *dataset.GroupLine) error { return print(c.OutOrStdout(), g, solvedAbove()) })
 			if err == nil && state != dataset.StateComplete {
-				fmt.Fprintln(c.ErrOrStderr(), "the run is not complete, and no process writes it: continue it with focus run JOB.yaml --resume")
+				fmt.Fprintln(c.ErrOrStderr(), "the run is not complete, and no process writes it:", adviceToContinue(args[0]))
 			}
 			return err
 		},
@@ -50,12 +50,26 @@ longer.`,
 	return c
 }
 
+// shardsUpTo counts the deleted shards, and those of the pairs up to a number. The count of the last look would not do,
+// because a shard that was deleted by hand can be a newer one.
+func shardsUpTo(m dataset.Manifest, pair int) int {
+	n := m.Deleted
+	for _, p := range m.Pairs() {
+		for _, s := range []*dataset.Shard{p.Samples, p.Nodes} {
+			if s != nil && p.Number <= pair {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // follow shows the groups of a run until it is complete or no process writes it. It returns the last
 // state of the run.
 func follow(ctx context.Context, dir string, show func(*dataset.GroupLine) error) (dataset.State, error) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for seen := 0; ; {
+	for seen, lastPair := 0, -1; ; {
 		// This must come before the manifest is read: if the process has ended, its manifest is the
 		// last one.
 		running := rundir.Running(dir)
@@ -65,7 +79,7 @@ func follow(ctx context.Context, dir string, show func(*dataset.GroupLine) error
 			if seen > run.Manifest.Deleted+len(run.Manifest.Shards) {
 				return "", &exit{ExitBroke, fmt.Errorf("%s now has another run: start focus tail again", dir)}
 			}
-			for g, err := range run.Groups(seen) {
+			for g, err := range run.Groups(shardsUpTo(run.Manifest, lastPair)) {
 				if err == nil {
 					err = show(g)
 				}
@@ -74,6 +88,9 @@ func follow(ctx context.Context, dir string, show func(*dataset.GroupLine) error
 				}
 			}
 			seen = run.Manifest.Deleted + len(run.Manifest.Shards)
+			if pairs := run.Manifest.Pairs(); len(pairs) > 0 {
+				lastPair = pairs[len(pairs)-1].Number
+			}
 			if !running || run.Manifest.State == dataset.StateComplete {
 				return run.Manifest.State, nil
 			}

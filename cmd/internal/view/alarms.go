@@ -101,7 +101,7 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		say(alarm{}, "The server %s needs %.1f times as long for a token as %s", slow, times, fast)
 	}
 	if n := s.Manifest.Deleted; n > 0 {
-		say(alarm{}, "The tables have only the newest rollouts: the job has deleted %s to stay below output.max_mib", plural(n, "file"))
+		say(alarm{}, "The tables lack older rollouts: the run has lost %s, deleted by hand or to stay below output.max_mib", plural(n, "file"))
 	}
 	for _, w := range s.Notices {
 		say(alarm{}, "%s", w.Headline())

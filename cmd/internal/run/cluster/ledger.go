@@ -31,6 +31,8 @@ type entry struct {
 	streamed bool
 	// deaths are the workers that were lost with it and have not come back.
 	deaths map[*member]bool
+	// pictures holds the files that its results name. The lock ownerRun.writing guards it.
+	pictures []rollout.Picture
 }
 
 // member is a worker from the time it joins until it leaves or joins anew.

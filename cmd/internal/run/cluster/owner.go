@@ -99,7 +99,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 		return err
 	}
 	o.job = l
-	o.pictures = picture.NewStore(run)
+	o.pictures = l.Pictures()
 	// Each owner has its own folder, so that one whose run was taken over cannot touch that of the next.
 	o.dir = filepath.Join(run, rundir.QueueName, o.name)
 	o.store = fileStore(filepath.Join(o.dir, "files"))

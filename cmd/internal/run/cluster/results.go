@@ -65,6 +65,10 @@ func (p *ownerRun) receive(ctx context.Context, d delivery) (bool, error) {
 	if err := p.queue.Unpack(ctx, d.Result, &r); err != nil {
 		return false, err
 	}
+	// A group with a failure may wait long until it is written, and output.max_mib must leave its images.
+	for _, image := range r.Rows.Pictures() {
+		e.pictures = append(e.pictures, p.pictures.Attach(image))
+	}
 	if missing := lacking(p.pictures, hashesOf(r.Rows.Pictures())); len(missing) > 0 {
 		return false, fmt.Errorf("the owner has not got picture %s of the rows", missing[0])
 	}

@@ -39,14 +39,16 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r.log, err = l.store.openLog(o.Out)
+	r.log, err = l.store.continueLog(o.Out)
 	if err != nil {
 		return nil, err
 	}
+	r.log.UsePictures(l.Pictures())
 	r.files, err = l.store.openFiles(o.Out, r.metadata)
 	if err != nil {
 		return nil, errors.Join(err, r.log.Close())
 	}
+	r.files.Bookmark = r.log.Bookmark
 	for _, lost := range r.log.Lost() {
 		l.Plan.Warnings.WarnEach(notice.RepliesLost, lost.String())
 	}

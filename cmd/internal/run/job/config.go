@@ -151,8 +151,9 @@ type Output struct {
 	// LargeColumns says how a task's ground truth and columns of 4 KiB or more are stored. With repeat, each training
 	// sequence has them. With once, each is one file in the folder columns/. A resumed run cannot change it. Default repeat.
 	LargeColumns dataset.LargeColumns `yaml:"large_columns"`
-	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest training sequences and lines of logs
-	// are deleted. focus run refuses it. Default 0: no limit.
+	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest training sequences, their images
+	// and large columns, and lines of logs are deleted. The images of delivered batches stay while these fit into half of
+	// the limit. focus run refuses it. Default 0: no limit.
 	MaxMiB int `yaml:"max_mib"`
 }
 

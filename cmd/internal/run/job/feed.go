@@ -60,6 +60,7 @@ func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable
 	if written {
 		// The group of this task is in the manifest of the run. Playing the task again would write its rows twice.
 		f.log.Forget(t.Key())
+		f.log.Settle(t.Key())
 		return t, false, ctx.Err()
 	}
 	if err == nil {

@@ -58,12 +58,15 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	p.EarlierRewards = old.EarlierRewards()
 	p.EarlierEpisodes = old.EarlierEpisodes()
 	p.keepsReusedDecisions = old.Reused != "" && !old.ReusedOnlyReplies
+	// The run of a trainer is never complete, because the trainer can ask for more.
+	if old.Driven {
+		return nil, p.reuseAgain(dir, old)
+	}
 	run, err := dataset.Read(dir)
 	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest
 		return nil, fmt.Errorf("resume %s: %w", dir, err)
 	}
-	// The run of a trainer is never complete, because the trainer can ask for more.
-	complete := err == nil && run.Manifest.State == dataset.StateComplete && !old.Driven
+	complete := err == nil && run.Manifest.State == dataset.StateComplete
 	if !complete {
 		return nil, p.reuseAgain(dir, old)
 	}

@@ -12,6 +12,7 @@ import (
 	"focus/dataset"
 	"focus/internal/blame"
 	"focus/internal/notice"
+	"focus/internal/picture"
 	"focus/rollout"
 )
 
@@ -167,6 +168,7 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	// become prompts before the engine runs.
 	defer l.Model.bind(ctx)()
 	o.Out = l.Plan.Out(o.Out)
+	l.store.pictures = picture.NewStore(o.Out)
 	l.store.choosePredecessors(o.Out, l.Sources)
 	if !o.Evaluates {
 		l.warnOfJob()
@@ -208,7 +210,12 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if r.writeErr != nil {
 		return sum, err
 	}
-	report, verifyErr := verifyRun(r.files.Rows, o)
+	verify := r.files.Rows.Verify
+	if l.Plan.Driven() {
+		// The trainer and its supervisor wait for this process to end, and a whole training can take hours to read.
+		verify = r.files.Rows.VerifyNewest
+	}
+	report, verifyErr := verifyRun(verify, o)
 	sum.Verified = report
 	return sum, errors.Join(err, verifyErr)
 }
@@ -227,19 +234,24 @@ func (l *Live) takeOver(o Options) (err error) {
 }
 
 // verifyRun checks the files of the run. The report is zero if a stop has left no time for that.
-func verifyRun(rows *dataset.Writer, o Options) (dataset.Report, error) {
+func verifyRun(verify func() (dataset.Report, error), o Options) (dataset.Report, error) {
 	type result struct {
 		dataset.Report
 		err error
 	}
 	v := withStopDeadline(o.Stop, func() result {
-		report, err := rows.Verify()
+		report, err := verify()
 		return result{report, err}
 	})
-	if v.err == nil && v.RunID != "" && !v.OK() {
-		return v.Report, fmt.Errorf("the files in %s are not valid: %s", o.Out, v.Problems[0])
+	if v.err != nil || v.RunID == "" || v.OK() {
+		return v.Report, v.err
 	}
-	return v.Report, v.err
+	err := fmt.Errorf("the files in %s are not valid: %s", o.Out, v.Problems[0])
+	if o.Resume && v.Problems[0].Check == "file" {
+		// A resume does not read old samples, so damage in them shows only here.
+		err = fmt.Errorf("%w: %w", dataset.ErrDamaged, err)
+	}
+	return v.Report, err
 }
 
 // withStopDeadline returns the result of f. Once stop is closed, the process has little time left: the function then

@@ -52,6 +52,7 @@ func (r *running) Write(g engine.Group) error {
 	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
 	}
+	r.log.Settle(g.Task.Key())
 	// Only a run's first groups can show that a reward is constant. A resumed run may have just a few groups left, and
 	// they are not the first.
 	if r.files.Before.Finished == 0 {
@@ -184,6 +185,9 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 			r.Report(p)
 		}
 		r.warn(p)
+		if !last {
+			r.warnOfDisk(p)
+		}
 		if last {
 			r.constantRewards.WarnAtEnd(r.live.Plan.Warnings)
 			r.live.advisor.warnOfUnbranched(p, 1)

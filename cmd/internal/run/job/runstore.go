@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/notice"
+	"focus/internal/picture"
 	"focus/internal/replies"
 )
 
@@ -26,6 +27,8 @@ type runStore struct {
 	disk  dataset.FS
 	// predecessors has the folders of the unfinished earlier runs whose replies fit the job.
 	predecessors []string
+	// pictures is nil until [Live.Run] is called.
+	pictures *picture.Store
 }
 
 // files returns the file system of the rows and the log.
@@ -36,8 +39,26 @@ func (st *runStore) files() dataset.FS {
 	return st.claim
 }
 
-// openLog opens the log of replies. It refuses another model than the one in the log.
+// Pictures returns the store of the run that [Live.Run] writes. All who write its pictures must use this one, because
+// only it knows which of them output.max_mib may delete.
+func (l *Live) Pictures() *picture.Store { return l.store.pictures }
+
+// openLog opens the whole log of replies. It refuses another model than the one in the log.
 func (st *runStore) openLog(dir string) (*replies.Log, error) {
+	return st.openLogWith(dir, replies.Open)
+}
+
+// continueLog is openLog for a run that goes on, and so needs only the replies of its unwritten tasks.
+func (st *runStore) continueLog(dir string) (*replies.Log, error) {
+	if st.plan.Driven() {
+		return st.openLog(dir) // it starts empty, and no later process reads it
+	}
+	return st.openLogWith(dir, func(folder string, h replies.Header, others ...string) (*replies.Log, error) {
+		return replies.Resume(folder, h, rundir.ReadBookmark(dir), others...)
+	})
+}
+
+func (st *runStore) openLogWith(dir string, open func(string, replies.Header, ...string) (*replies.Log, error)) (*replies.Log, error) {
 	var older []string
 	for _, run := range st.predecessors {
 		older = append(older, filepath.Join(run, rundir.RepliesName))
@@ -47,7 +68,7 @@ func (st *runStore) openLog(dir string) (*replies.Log, error) {
 	if r := st.plan.reused; r != nil {
 		older = append(older, filepath.Join(r.dir, rundir.RepliesName))
 	}
-	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), engine.HeaderOf(st.model.Policy), older...)
+	log, err := open(filepath.Join(dir, rundir.RepliesName), engine.HeaderOf(st.model.Policy), older...)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +92,7 @@ func (st *runStore) openFiles(dir string, md dataset.Metadata) (*rundir.Files, e
 	return rundir.Open(dataset.Config{
 		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: st.files(),
 		Compression: o.Compression, LargeColumns: o.LargeColumns, ForgetTrees: st.plan.Driven(),
+		Pictures: st.pictures, Notice: st.plan.Warnings.Beside(nil),
 	}, o.SizeLimit())
 }
 

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"sync/atomic"
 
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/internal/replies"
 )
 
 // ErrNoManifest means that somebody deleted the manifest, or that a run is partly deleted.
@@ -25,45 +27,72 @@ type Files struct {
 	Metrics io.WriteCloser
 	Skipped *Skipped
 
+	// Bookmark returns the bookmark of the log of replies, for the manifest. It may be nil.
+	Bookmark func() replies.Bookmark
+
 	unreproduced *logFile
+	growth       atomic.Pointer[Growth]
 }
 
 // Open starts the files of a run, or continues those that are there. The folder is locked.
 func Open(c dataset.Config, sizeLimit SizeLimit) (*Files, error) {
 	f := &Files{Metrics: sizeLimit.log(c.Dir, metricsName)}
 	sizeLimit.limitShards(&c)
-	c.Counts = func() (json.RawMessage, error) { return json.Marshal(f.Counts) }
-	open := dataset.Resume
-	run, err := dataset.Read(c.Dir)
-	switch {
-	case errors.Is(err, dataset.ErrNoRun):
-		open = dataset.Create
-	case err != nil:
-		return nil, err
-	default:
-		f.Counts, err = ReadCounts(run.Manifest.Counts)
-		if err != nil {
-			return nil, err
+	c.Counts = func() (json.RawMessage, error) {
+		stored := storedCounts{Counts: f.Counts}
+		if f.Bookmark != nil {
+			stored.RepliesFrom = f.Bookmark()
 		}
+		return json.Marshal(stored)
 	}
 	f.unreproduced = sizeLimit.log(c.Dir, UnreproducedName)
+	var err error
 	f.Skipped, err = newSkipped(c.Dir, sizeLimit)
 	if err != nil {
 		return nil, err
 	}
-	f.Rows, err = open(c)
+	f.Rows, err = dataset.Resume(c)
+	if errors.Is(err, dataset.ErrNoRun) {
+		f.Rows, err = dataset.Create(c)
+	}
 	if errors.Is(err, dataset.ErrHoldsRun) {
-		// Read has found no manifest, but Create has found other files of a run.
+		// Resume has found no manifest, but Create has found other files of a run.
 		return nil, fmt.Errorf("%w, but %w", err, ErrNoManifest)
 	}
 	if err != nil {
 		return nil, err
 	}
+	f.Counts, err = ReadCounts(f.Rows.Counts())
+	if err != nil {
+		return nil, errors.Join(err, f.Rows.Abort())
+	}
 	f.Before, err = continueMetrics(filepath.Join(c.Dir, metricsName))
 	if err != nil {
 		return nil, errors.Join(err, f.Rows.Abort())
 	}
+	f.noteGrowth(f.Counts.Groups)
 	return f, nil
+}
+
+// storedCounts is the field counts of the manifest. The bookmark is there because it must change together with the
+// list of shards.
+type storedCounts struct {
+	Counts
+	RepliesFrom replies.Bookmark `json:"replies_from,omitzero"`
+}
+
+// ReadBookmark returns from where the run in dir needs its log of replies. That is the beginning if the manifest does
+// not say.
+func ReadBookmark(dir string) replies.Bookmark {
+	run, err := dataset.Read(dir)
+	if err != nil {
+		return replies.Bookmark{} // [Open] reports a damaged manifest
+	}
+	var stored storedCounts
+	if json.Unmarshal(run.Manifest.Counts, &stored) != nil {
+		return replies.Bookmark{}
+	}
+	return stored.RepliesFrom
 }
 
 // Write writes one group. The manifest that lists it also counts it.
@@ -74,8 +103,10 @@ func (f *Files) Write(rows dataset.Rows, count tally.Tally) error {
 	err := f.Rows.Write(rows)
 	if err != nil {
 		f.Counts = before
+		return err
 	}
-	return err
+	f.noteGrowth(f.Growth().EarlierGroups)
+	return nil
 }
 
 // Close closes the files of a run that is complete or stopped. If writing failed before, it drops

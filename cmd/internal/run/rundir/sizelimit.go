@@ -12,9 +12,9 @@ import (
 	"focus/internal/stalefile"
 )
 
-// SizeLimit is the size limit of a run's folder in bytes, or 0 for no limit. Closed shards get 11/16 of it, the two
-// open ones 1/16 each, the five logs of text 1/64 each, and the runs of evaluations 1/32. The rest is
-// for the replies of unfinished tasks.
+// SizeLimit is the size limit of a run's folder in bytes, or 0 for no limit. Closed shards, images and large
+// values get 11/16 of it, the two open shards 1/16 each, the six logs of text 1/64 each, and the runs of evaluations
+// 1/32. The rest is for the replies of unfinished tasks.
 type SizeLimit int64
 
 // limitShards gives the shards their part of the limit.

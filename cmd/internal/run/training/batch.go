@@ -251,6 +251,7 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 
 // newBatch returns a batch with the rows of finished groups, and without a step.
 func (s *Session) newBatch(groups []*group) *Batch {
+	s.handedOut.add(groups, int64(s.run.Plan.Config.Output.SizeLimit()))
 	b := &Batch{Lost: func() {}, metadata: s.run.Metadata, format: s.run.Plan.Config.Output.LargeColumns.Format()}
 	for _, g := range groups {
 		b.groups = append(b.groups, g.result.rows)

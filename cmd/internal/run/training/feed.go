@@ -111,6 +111,9 @@ func (s *Session) Took(finished engine.Group) error {
 	if err != nil {
 		return err
 	}
+	if s.run.Plan.Config.Output.MaxMiB > 0 {
+		r.held = holdPictures(s.run.Pictures(), finished.Rows.Samples)
+	}
 	s.change(func() {
 		g := s.playing[finished.Task.Key()]
 		delete(s.playing, finished.Task.Key())

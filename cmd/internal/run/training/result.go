@@ -18,6 +18,7 @@ type result struct {
 	// tree is empty if the group has no row.
 	tree  rollout.TreeID
 	rows  groupBatch
+	held  heldPictures
 	count tally.Tally
 	// scored is when the group was complete, or when it came from another machine.
 	scored time.Time

@@ -110,7 +110,8 @@ type Session struct {
 	// batchErr is an error for the next batch that cannot be filled.
 	batchErr error
 
-	// evaluations has a lock of its own.
+	// evaluations and handedOut have locks of their own.
+	handedOut   handedOut
 	evaluations rundir.EvaluationRuns
 }
 
@@ -258,5 +259,5 @@ func (s *Session) Pictures(ctx context.Context) (*picture.Store, error) {
 	if !s.begun {
 		return nil, err
 	}
-	return picture.NewStore(s.run.Dir), nil
+	return s.run.Pictures(), nil
 }
