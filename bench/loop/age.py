@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+import restart
 from rig import FOCUS, MODEL, fake_server
 
 GROUP = 8
@@ -133,6 +134,8 @@ def cpu_of_scrape(run: Path) -> float:
 
 
 FLOORS = {
+    "restart": Floor(restart.of_training, "MB read"),
+    "resume": Floor(restart.of_run, "MB read"),
     "inspect": Floor(peak_of("inspect"), "MB", per_rollout=100),
     "inspect-tasks": Floor(peak_of("inspect", "--tasks"), "MB", per_rollout=100),
     "export": Floor(peak_of("export", "--keep-truncated"), "MB", per_rollout=100),
