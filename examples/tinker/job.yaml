@@ -4,7 +4,7 @@
 name: tinker
 seed: 1
 tasks: {count: 100000} # --steps ends the training
-env: {kind: notes, min_hops: 2, split: train}
+env: {kind: notes, min_hops: 2, people: 24, facts: 6, split: train} # the embedded model solves about a third
 context: {kind: summarize, trigger: {kind: turns, every: 2}, max_folds: 1, max_reply_tokens: 32}
 agent: {max_steps: 7, max_tokens: 32}
 search: {kind: group, size: 4}
