@@ -4,8 +4,8 @@
 name: tinker
 seed: 1
 tasks: {count: 100000} # --steps ends the training
-env: {kind: notes, min_hops: 2, people: 24, facts: 6, split: train} # the embedded model solves about a third
+env: {kind: notes, min_hops: 2, facts: 6, split: train} # the embedded model solves about half
 context: {kind: summarize, trigger: {kind: turns, every: 2}, max_folds: 1, max_reply_tokens: 32}
-agent: {max_steps: 7, max_tokens: 32}
+agent: {max_steps: 8, max_tokens: 32}
 search: {kind: group, size: 4}
 credit: rloo # unbiased, also if your reward has more than two values

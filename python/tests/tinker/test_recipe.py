@@ -63,6 +63,12 @@ class RecipeTest(unittest.TestCase):
         self.assertEqual(len(set(tasks)), STEPS * GROUPS)
         self.assertIn("fold", {row["kind"] for rows in batches for row in rows})
 
+    def test_a_batch_without_a_gradient_moves_no_weights(self):
+        (self.folder / "score.py").write_text("def score(response):\n    return 1\n")
+        printed = self.train("never", "--steps", "1", "--staleness", "0", "--set", "reward=score.py")
+        self.assertIn("step 1  reward 1.00", printed)
+        self.assertEqual(self.final_training().steps, [])
+
 
 if __name__ == "__main__":
     unittest.main()
