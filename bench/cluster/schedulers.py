@@ -34,6 +34,8 @@ def slurm(t: Trial, node: Host) -> None:
         "sbatch",
         "--array=1-2",
         "--cpus-per-task=1",
+        f"--chdir={EXAMPLES.parents[1]}",
+        f"--output={node.home}/slurm-%j.out",
         EXAMPLES / "workers.sbatch",
         t.url,
         FOCUS_QUEUE_TOKEN=t.token,

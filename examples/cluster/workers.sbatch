@@ -3,6 +3,9 @@
 #SBATCH --array=1-16
 #SBATCH --cpus-per-task=8
 #SBATCH --requeue
+#SBATCH --open-mode=append
 
-# Each job of the array is one worker, and joins as soon as Slurm has room for it.
-exec focus work "$@" --name "slurm-$SLURM_JOB_ID" --dir "${TMPDIR:-/tmp}/focus-$SLURM_JOB_ID" --set "python.workers=$SLURM_CPUS_PER_TASK"
+# Each job of the array is one worker, and joins as soon as Slurm has room for it. Several can share a node.
+port=$((9464 + SLURM_ARRAY_TASK_ID))
+exec examples/cluster/supervise.sh $port focus work "$@" --metrics ":$port" \
+	--name "slurm-$SLURM_JOB_ID" --dir "${TMPDIR:-/tmp}/focus-$SLURM_JOB_ID" --set "python.workers=$SLURM_CPUS_PER_TASK"

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -200,6 +201,30 @@ class OwnerTest(unittest.TestCase):
             self.assertEqual(job.evaluate([CODE], rollouts=2)["rollouts_scored"], 2)
             with self.assertRaisesRegex(JobError, "no_such_package"):
                 job.evaluate([BROKEN_CODE])
+
+    def test_the_example_continues_after_crashes(self):
+        server = self.start("serve", "--addr=127.0.0.1:0")
+        url = re.search(r"http://[\d.:]+", server.stderr.readline())[0]
+        worker = self.worker()
+        checkpoints = self.top / "many-checkpoints"
+        policy = f"policy={{kind: server, url: '{url}'}}"
+        flags = ["--listen", self.address, "--out", self.top / "many", "--set", NO_SANDBOX, "--set", policy]
+
+        def train():
+            command = [sys.executable, "examples/cluster/train.py", *flags]
+            done = subprocess.run(command, cwd=REPOSITORY, text=True, stdout=subprocess.PIPE, check=False, timeout=300)
+            return done.returncode, [line.split()[0] for line in done.stdout.splitlines()]
+
+        (checkpoints / "draft.json").mkdir(parents=True)  # the server gets the weights of a step that is not saved
+        self.assertEqual(train(), (1, ["1"]))
+        (checkpoints / "draft.json").rmdir()
+        (checkpoints / "step-2").touch()  # it is no folder, so the trainer fails after its first checkpoint
+        self.assertEqual(train(), (1, ["1"]))
+        (checkpoints / "step-2").unlink()
+        self.assertIsNone(worker.poll())
+        self.assertEqual(train(), (0, ["2"]))
+        self.assertEqual(sorted(path.name for path in checkpoints.iterdir()), ["latest.json", "step-2"])
+        self.ended(worker, 0)
 
     def test_the_example(self):
         worker = self.worker()
