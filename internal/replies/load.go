@@ -21,6 +21,9 @@ func (l *Log) load(dir string, by origin, from Bookmark) (int, error) {
 			return 0, err
 		}
 	}
+	if by == earlier {
+		l.earlierFiles = paths
+	}
 	return next, nil
 }
 

@@ -57,6 +57,8 @@ type Log struct {
 	mu sync.Mutex
 	// files are open for reading. A deleted one is nil.
 	files []*os.File
+	// earlierFiles are the paths of the files that earlier lives have made.
+	earlierFiles []string
 	// own is the file of this life, which is read as files[ownAt]. It is nil before the
 	// first entry.
 	own   io.WriteCloser

@@ -41,6 +41,11 @@ const (
 
 // withWorker plays a job on one worker.
 func (g *gallery) withWorker(file, dir string, o job.Options) (job.Summary, error) {
+	return g.withWorkerIn(g.t.TempDir(), 0, file, dir, o)
+}
+
+// withWorkerIn is withWorker with the worker's folder and the length of a lease.
+func (g *gallery) withWorkerIn(folder string, lease time.Duration, file, dir string, o job.Options) (job.Summary, error) {
 	text, err := os.ReadFile(file)
 	require.NoError(g.t, err)
 	plan, err := job.Parse(g.registry(), file, text, nil)
@@ -48,8 +53,7 @@ func (g *gallery) withWorker(file, dir string, o job.Options) (job.Summary, erro
 	access := queue.Access{Token: "a-token"}
 	ctx, stop := context.WithCancel(g.t.Context())
 	worked := make(chan struct{})
-	folder := g.t.TempDir()
-	plan.Workers = cluster.NewOwner(cluster.Config{Listen: "127.0.0.1:0", Access: access, Ready: func(url string) {
+	plan.Workers = cluster.NewOwner(cluster.Config{Listen: "127.0.0.1:0", Lease: lease, Access: access, Ready: func(url string) {
 		go func() {
 			defer close(worked)
 			_, _ = cluster.Work(ctx, cluster.WorkerConfig{URL: url, Access: access, Registry: g.registry(), Dir: folder, Wait: time.Minute, Notice: io.Discard})

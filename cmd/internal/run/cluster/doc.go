@@ -20,4 +20,5 @@
 //  8. The owner only divides the servers among the workers. Their policies admit the requests.
 //  9. The owner makes no sandbox. It asks a worker for each check of rows that needs one.
 //  10. The owner takes a group only when it has all pictures of its rows.
+//  11. What a worker keeps on its disk depends on its open tasks, and not on the age of the run.
 package cluster

@@ -99,7 +99,7 @@ func (s *session) open(ctx context.Context) (*workerJob, error) {
 	if t := s.welcome.Orders.Trained; t != nil {
 		at.Adapter = t.Lineage.Training.Adapter
 	}
-	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
+	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.pictures.Track(0), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
 	if err != nil {
 		return nil, err
 	}
@@ -161,6 +161,7 @@ func (s *session) fetch(ctx context.Context, dir string, files []file) error {
 func (s *session) play(ctx context.Context, j *workerJob) error {
 	c := j.Engine
 	c.Worker = true
+	c.Log.UsePictures(s.pictures) // only one store can know which files are in use
 	c.Demand = s.demand
 	c.Sample = func(m tally.Moment, d time.Duration) {
 		s.change(func() { s.moments = append(s.moments, moment{m, d}) })
@@ -194,6 +195,7 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 	c.CreditState = t.creditState
 	f.helpers.Go(func() { s.end(f.followAll(ctx)) })
 	f.helpers.Go(func() { t.extendAll(sending) })
+	f.helpers.Go(func() { s.end(t.tidyAll(ctx)) })
 	f.helpers.Go(func() {
 		select {
 		case <-c.Log.Failed():

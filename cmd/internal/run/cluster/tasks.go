@@ -33,10 +33,16 @@ type tasks struct {
 	extended time.Time
 	// credits has [work].CreditState of the tasks that play.
 	credits map[rollout.TaskID]string
+	// period counts the calls of [tasks.tidy]. takenIn has the period in which each ticket was taken.
+	period  int
+	takenIn map[rollout.TaskID]int
 }
 
 func newTasks(playing, sending context.Context, s *session, log *replies.Log) *tasks {
-	return &tasks{s: s, playing: playing, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, tickets: map[rollout.TaskID]queue.Ticket{}, extended: time.Now(), credits: map[rollout.TaskID]string{}}
+	return &tasks{
+		s: s, playing: playing, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, extended: time.Now(),
+		tickets: map[rollout.TaskID]queue.Ticket{}, credits: map[rollout.TaskID]string{}, takenIn: map[rollout.TaskID]int{},
+	}
 }
 
 // Next implements [engine.Feed].
@@ -55,6 +61,9 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 		t.change(func() {
 			_, playing = t.tickets[key]
 			t.tickets[key] = ticket
+			if !playing {
+				t.takenIn[key] = t.period
+			}
 		})
 		if playing {
 			continue // the task was offered again while it plays here, so only its ticket is new
@@ -127,6 +136,7 @@ func (t *tasks) drop(key rollout.TaskID) (ticket queue.Ticket) {
 		ticket = t.tickets[key]
 		delete(t.tickets, key)
 		delete(t.credits, key)
+		delete(t.takenIn, key)
 	})
 	return ticket
 }
