@@ -206,6 +206,12 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 		endMetrics, err = serveMetrics(plan.Config.Run.Metrics, process, c.ErrOrStderr())
 	}
 	defer endMetrics()
+	helpers.Go(func() {
+		pollUntil(needed, orphaned)
+		if orphaned() {
+			endMetrics() // the restarted trainer needs the port, maybe before this job has closed its files
+		}
+	})
 	if err == nil {
 		err = o.play(playing, c, plan, api.Session, process)
 	}

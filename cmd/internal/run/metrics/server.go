@@ -39,7 +39,7 @@ func Listen(address string, p *Process) (*Server, error) {
 	return s, nil
 }
 
-// Close frees the port.
+// Close frees the port. It can be called again.
 func (s *Server) Close() {
 	_ = s.server.Close() // it only reports errors of the listener, which is no longer needed
 	s.serving.Wait()
