@@ -44,7 +44,9 @@ def view(run: pathlib.Path, port: int, wait: bool | None) -> str:
     process, address = _viewers[run]
     if wait is None:
         wait = _is_script_in_terminal()
-    print(f"open {address}" + " (press Ctrl-C to go on)" * wait, file=sys.stderr)
+    key = os.environ.get("FOCUS_VIEW_KEY")
+    shown = address.replace(f"?key={key}", "?key=$FOCUS_VIEW_KEY") if key else address  # the line can end up in a log
+    print(f"open {shown}" + " (press Ctrl-C to go on)" * wait, file=sys.stderr)
     if wait:
         try:
             process.wait()
