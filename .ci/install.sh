@@ -63,6 +63,21 @@ system_tool() {
 	locked "$cache/apt" sh -c 'apt-get update && apt-get install -y --no-install-recommends "$0"' "${2:-$1}" >"$work/apt.log" 2>&1 || { tail "$work/apt.log"; return 1; }
 }
 
+# promtool_of_debian puts promtool on the PATH. The Prometheus of conda-forge lacks it. The package is only unpacked,
+# because its installation would start a server.
+promtool_of_debian() {
+	command -v promtool >/dev/null && return
+	locked "$cache/apt" unpack_promtool && PATH=$PATH:$cache/promtool/usr/bin
+}
+unpack_promtool() (
+	[ ! -f "$cache/promtool/installed.txt" ] || exit 0
+	[ "${CI:-}" != true ] || apt-get update -qq || exit
+	cd "$(mktemp -d -p "$work")" || exit
+	# Since Debian 13, promtool has a package of its own.
+	apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus || exit
+	dpkg-deb -x ./*.deb "$cache/promtool" && ls >"$cache/promtool/installed.txt"
+)
+
 # release COMMIT leaves the source and the program of a release in $old.
 release() { locked "$cache/release" build_release "$1"; }
 build_release() {
