@@ -121,6 +121,9 @@ type Abilities struct {
 	// Reload gives those servers the checkpoint of the last LoadWeights again, while the others work. A server gets work
 	// only if unchanged returns nil after it has read the files. Do not call it during a Pause.
 	Reload func(ctx context.Context, checkpoint string, unchanged func() error) error
+	// GuardUpdates makes each later LoadWeights and Reload call check before each request that changes a server. After an
+	// error of check, that request is not sent. It is for a caller that can lose its servers to another process.
+	GuardUpdates func(check func() error)
 	// SetVersion names the weights. A trainer that moves weights itself calls it when they have
 	// arrived. Requests that begin after it record this version.
 	SetVersion func(rollout.PolicyVersion)

@@ -37,9 +37,17 @@ type weightLoader struct {
 	// before its own pause, but the check of a trainer's update takes it inside the trainer's pause.
 	updating sync.Mutex
 	history  update.History
+	// guard is the check of [policy.Abilities.GuardUpdates], or nil.
+	guard func() error
 	// lastWasAdapter says that the last checkpoint of a training was a LoRA adapter. mixedKinds says that an earlier
 	// update was, or may have been, of the other kind.
 	lastWasAdapter, mixedKinds bool
+}
+
+func (wl *weightLoader) setGuard(check func() error) {
+	wl.updating.Lock()
+	defer wl.updating.Unlock()
+	wl.guard = check
 }
 
 // loadWeights implements [Policy.LoadWeights]. It updates the weights, and only warns if some replicas miss the
@@ -103,7 +111,7 @@ func (wl *weightLoader) newUpdate(folder string, version rollout.PolicyVersion) 
 func (wl *weightLoader) updateOf(replicas []*replica, version rollout.PolicyVersion) update.Update {
 	u := update.Update{
 		Version: version, Model: wl.model.folder, Adapter: cmp.Or(wl.served.namedAdapter(), wl.modelName), AdminKey: os.Getenv(wl.adminKeyEnv),
-		Locate: wl.model.locateModel, History: &wl.history, Warnings: wl.warnings, Connect: wl.network.connect,
+		Locate: wl.model.locateModel, History: &wl.history, Warnings: wl.warnings, Connect: wl.network.connect, Guard: wl.guard,
 	}
 	for _, r := range replicas {
 		u.Servers = append(u.Servers, r.conn)

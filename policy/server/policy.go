@@ -141,6 +141,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.SetAdapter = p.tracker.setAdapter
 	a.LoadWeights = p.LoadWeights
 	a.Restarted = p.loader.restartedURLs
+	a.GuardUpdates = p.loader.setGuard
 	a.Reload = p.loader.reload
 	a.CheckUpdate = p.loader.checkUpdate
 	a.UpdateMetrics = p.loader.history.Metrics

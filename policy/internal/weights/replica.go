@@ -114,8 +114,18 @@ func (r *replica) get(ctx context.Context, route string) (gjson.Result, error) {
 
 // post sends a request to a route that changes the server.
 func (r *replica) post(ctx context.Context, route string, body object) error {
+	if err := r.update.mayChangeServers(); err != nil {
+		return err
+	}
 	_, err := call(ctx, r.conn.WithKey(r.update.AdminKey), route, body)
 	return err
+}
+
+func (u *Update) mayChangeServers() error {
+	if u.Guard == nil {
+		return nil
+	}
+	return u.Guard()
 }
 
 var (

@@ -213,6 +213,9 @@ func (r *replica) load(ctx context.Context, withHead string) error {
 		}
 		return r.post(ctx, "/update_weights_from_disk", object{"model_path": folder, "weight_version": r.label.String(), "flush_cache": true})
 	case r.update.Checkpoint.Adapter:
+		if err := r.update.mayChangeServers(); err != nil {
+			return err
+		}
 		_, err := call(ctx, r.conn, "/v1/load_lora_adapter", object{"lora_name": r.model, "lora_path": folder, "load_inplace": true})
 		if errors.Is(err, errNoRoute) {
 			return fmt.Errorf("%w; start vLLM with --enable-lora and VLLM_ALLOW_RUNTIME_LORA_UPDATING=1", err)

@@ -50,6 +50,8 @@ type Update struct {
 	// Unchanged returns an error if the files of the checkpoint are not those that Version names. It is called after the
 	// servers have read them. It may be nil.
 	Unchanged func() error
+	// Guard is called before each request that changes a server, which an error of it prevents. It may be nil.
+	Guard func() error
 	// Locate returns the folder of a model that a server names, or "". It may be nil.
 	Locate func(ctx context.Context, name string) string
 	// History has what the earlier updates of the policy have observed. [Update.Run] also works without it.

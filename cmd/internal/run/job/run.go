@@ -191,6 +191,7 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 		return sum, &OutputError{err}
 	}
 	defer func() { err = errors.Join(err, l.Claim.Close()) }()
+	defer l.Model.guardUpdates(l.Claim)()
 	workers := l.Plan.Workers
 	if err := workers.Open(ctx, l, o.Out); err != nil {
 		return sum, &RefusedError{err}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"focus/cmd/internal/run/rundir"
@@ -21,6 +22,24 @@ func (m *OpenModel) restoreWeights(ctx context.Context, dir string) error {
 		return fmt.Errorf("resume %s with its last weights: %w", dir, err)
 	}
 	return nil
+}
+
+// guardUpdates keeps this process from changing the servers once another one has taken over the run. Otherwise an update
+// that was suspended could load its weights under the name that the other has given to its own. Call end before the
+// claim is closed.
+func (m *OpenModel) guardUpdates(claim *rundir.Claim) (end func()) {
+	if m.Can.GuardUpdates == nil || m.borrowed {
+		return func() {}
+	}
+	// If the run ends without a rival, an update that is under way may finish.
+	var unrivalled atomic.Bool
+	m.Can.GuardUpdates(func() error {
+		if err := claim.Check(); err != nil && !unrivalled.Load() {
+			return err
+		}
+		return nil
+	})
+	return func() { unrivalled.Store(claim.Check() == nil) }
 }
 
 // hasLastWeights reports whether the run in dir has recorded an update of its weights, and the policy has the weights

@@ -12,14 +12,15 @@
 //     file system, and a process that was suspended cannot come between them.
 //  2. A file of the log of replies is made by a path through the private folder. An older process can still append
 //     to the file that it has open, which no other process writes.
-//  3. The job calls [Claim.Check] once a second, and before what is no rename: a line of a log, a change of the
-//     servers' weights, and the end of the queue.
+//  3. The job calls [Claim.Check] once a second, and before what is no rename: a line of a log, each request
+//     of an update of the weights, and the end of the queue.
 //
 // What remains is a process that stands still just after such a check:
 //
 //   - It can add lines to the logs of text, or shorten one. Readers skip a step of an earlier life.
-//   - It can finish an update of the weights. The servers then lose the mark of the newer process, which uses no server
-//     without it. If the older trainer moves weights itself, in a pause that began before, focus cannot stop it.
+//   - It can send each server one request of an update. A pause or a new label stops the newer process from using that
+//     server. A load could go unseen, because servers offer no load on a condition. Nor can focus stop a trainer that
+//     moves weights itself, in a pause that began before.
 //   - It can empty the queue, which is filled again, or send the workers home.
 //
 // A file system that caches names, as NFS does, can delay the end of a claim for rule 2. A process that has claimed a

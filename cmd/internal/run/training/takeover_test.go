@@ -10,11 +10,16 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
+	"focus/policy"
 )
 
 func TestAnOlderTrainingStopsBeforeItChangesAnything(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, dir, m := t.Context(), t.TempDir(), newModel()
+		var guards []func() error
+		m.more = func(can *policy.Abilities) {
+			can.GuardUpdates = func(check func() error) { guards = append(guards, check) }
+		}
 		older, p := New(Config{Version: "0"}), plan(t, m)
 		p.Mode = job.Trainer{Driver: older}
 		ended := make(chan error)
@@ -28,7 +33,7 @@ func TestAnOlderTrainingStopsBeforeItChangesAnything(t *testing.T) {
 		require.NoError(t, err)
 
 		require.NoError(t, os.Remove(filepath.Join(dir, "LOCK"))) // the lock of another host is not seen
-		newer, _ := start(t, m, dir, 0)
+		newer, end := start(t, m, dir, 0)
 		require.NoError(t, newer.UpdateWeights(ctx, "weights", "7"))
 
 		// No time has passed, so the older job has not yet looked at its claim by itself.
@@ -41,5 +46,9 @@ func TestAnOlderTrainingStopsBeforeItChangesAnything(t *testing.T) {
 		require.ErrorIs(t, <-ended, rundir.ErrTakenOver)
 
 		require.Equal(t, 7, new(delivered).add(t, take(t, newer, 1))[0])
+		require.ErrorIs(t, guards[0](), rundir.ErrTakenOver, "an update can outlast its job")
+		require.NoError(t, guards[1]())
+		end()
+		require.NoError(t, guards[1](), "an update without a rival may finish")
 	})
 }
