@@ -239,6 +239,7 @@ func (c *Conversation[S]) endRequest(r Reply) {
 	m := c.serving
 	now := p.now()
 	m.open--
+	m.rate.lastEnd = now
 	p.open--
 	m.draining -= c.draining
 	c.draining = 0

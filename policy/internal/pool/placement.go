@@ -53,6 +53,9 @@ func (p *Pool[S]) grant(c *Conversation[S]) {
 	c.unlink()
 	p.open++
 	p.counter++
+	if m.open == 0 {
+		m.rate.endIdle(p.now())
+	}
 	m.open++
 	m.peak = max(m.peak, m.open)
 	m.lastGrant = p.counter

@@ -33,12 +33,22 @@ type rate struct {
 	untilCheck int
 	// untilRelease counts the measurements of speed until the cache limit may be lifted again.
 	untilRelease int
+	// lastEnd is the time at which the server's last request ended.
+	lastEnd time.Time
+}
+
+// endIdle counts the time for which the server had no request, when it gets one again.
+func (r *rate) endIdle(now time.Time) {
+	if !r.window.began.IsZero() {
+		r.window.idle += now.Sub(r.lastEnd)
+	}
 }
 
 // window is one measurement of a server's speed, over consecutive replies.
 type window struct {
 	began time.Time
-	took  time.Duration
+	// took is its duration, and idle is the part of it in which the server had no request.
+	took, idle time.Duration
 	// replies counts all replies of the measurement, and whileFull the replies that came while a conversation waited
 	// for room in a cache.
 	replies, whileFull int
@@ -148,6 +158,9 @@ func (w *window) verdict(best *window, c *capacity) verdict {
 	// Slower tools lower the measured speed too, but then each request is answered faster, and in an overflow it is
 	// slower.
 	overflows := w.used > best.used && w.tokenTime() > best.tokenTime()/collapse && w.took >= leastWindowTime
+	// A server that overflows is never idle. If the job has stood still, as for a slow disk or a trainer, the speed is low
+	// for that reason, and the requests are slow because all came at once afterwards.
+	overflows = overflows && w.idle < w.took/10
 	switch {
 	case overflows && share < collapse:
 		v.bad = true
