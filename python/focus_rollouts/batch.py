@@ -32,7 +32,7 @@ class Batch(Sequence[list[Row]]):
 
     stream: The Arrow IPC stream that the job has sent.
     metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.
-    bound: What kept the batch from coming sooner, as `by`, `reason`, `share`, `key` and `advice`. It is empty if nothing was measured.
+    bound: What kept the batch from coming sooner, as `by`, `reason`, `share`, `key` and `advice`. `by` is `trainer` if the job runs ahead and the trainer hardly waited. It is empty if nothing was measured.
     version: The name of the newest weights.
     """
 

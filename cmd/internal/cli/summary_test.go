@@ -64,8 +64,8 @@ func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
 	require.Contains(t, text.String(), "mean time   2.00 s: reward 75 %, server 25 %\nslowest     4.00 s: server 75 %, queue 25 %\n")
 	s.Elapsed = 10
 	require.NoError(t, PrintSummary(&text, s, false))
-	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; the writer needs a free core and a fast disk: put `output.dir` on one, or use less `output.compression`\n")
-	require.Equal(t, `["focus","output.dir",0.75]`, gjson.Get(asJSON.String(), "bound.[by,key,share]").Raw)
+	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; the writer needs a free core: give it one, or use less `output.compression`\n")
+	require.Equal(t, `["focus","output.compression",0.75]`, gjson.Get(asJSON.String(), "bound.[by,key,share]").Raw)
 }
 
 func TestTheSummaryCountsAsTruncatedWhatInspectDoes(t *testing.T) {

@@ -31,7 +31,10 @@ func (e *engine) sample() (end func()) {
 			}
 			now := time.Now()
 			if e.Count.InFlight.Load() == 0 {
-				// No sample is taken while the job waits for its trainer or for tasks.
+				// No sample is taken while the job waits for its trainer or for tasks, unless groups wait for the writer.
+				if len(e.groups) > 0 {
+					e.Sample(tally.Moment{Unwritten: true}, now.Sub(last))
+				}
 				last = now
 				continue
 			}

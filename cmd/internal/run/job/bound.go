@@ -25,9 +25,18 @@ func starved() bool {
 type timeAccount struct {
 	// earlier has the seconds that the run had spent before this process started.
 	earlier tally.Account
+	// disk is the result of [Live.WatchDisk].
+	disk func() tally.Disk
 
-	mu    sync.Mutex
-	spent tally.Spent
+	mu      sync.Mutex
+	spent   tally.Spent
+	trainer tally.Trainer
+}
+
+func (t *timeAccount) setTrainer(trainer tally.Trainer) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trainer = trainer
 }
 
 func (t *timeAccount) add(m tally.Moment, d time.Duration) {
@@ -39,6 +48,13 @@ func (t *timeAccount) add(m tally.Moment, d time.Duration) {
 func (t *timeAccount) bound(p tally.Parts, now tally.Account) tally.Bound {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	// The moments cover only the time in which the job worked, so they cannot show the trainer.
+	if b := t.trainer.Bound(); b.By != "" {
+		return b
+	}
+	if t.disk != nil {
+		p.Disk = t.disk()
+	}
 	return t.spent.Bound(p, now.Since(t.earlier))
 }
 

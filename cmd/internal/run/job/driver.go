@@ -19,6 +19,7 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/order"
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -53,6 +54,8 @@ type Driven struct {
 
 	// CountRest counts a task that tasks.max_rest leaves out of an epoch.
 	CountRest func()
+	// ReportTrainer gives the summary the trainer's share of the time so far.
+	ReportTrainer func(tally.Trainer)
 
 	feed *feed
 }
@@ -84,12 +87,13 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 	l := r.live
 	c.FlushAfter = func() time.Duration { return min(r.sealEvery(), time.Minute) }
 	run := Driven{
-		Live:      l,
-		Dir:       r.Out,
-		Metadata:  r.metadata,
-		TasksHash: rollout.DeriveID(l.Sources.fingerprint(), l.Schedule.Order().Hash()),
-		CountRest: func() { r.rested.Add(1) },
-		feed:      f,
+		Live:          l,
+		Dir:           r.Out,
+		Metadata:      r.metadata,
+		TasksHash:     rollout.DeriveID(l.Sources.fingerprint(), l.Schedule.Order().Hash()),
+		CountRest:     func() { r.rested.Add(1) },
+		ReportTrainer: r.timeAccount.setTrainer,
+		feed:          f,
 	}
 	watching, stop := context.WithCancel(ctx)
 	var watcher sync.WaitGroup

@@ -73,6 +73,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	c.Stop = r.Stop
 	c.Sample = r.timeAccount.add
 	r.timeAccount.earlier = r.count.Tally().Seconds
+	r.timeAccount.disk = l.WatchDisk()
 	c.FlushAfter = r.sealEvery
 	r.outageWait = c.OutageWait
 	if r.Began != nil {

@@ -23,8 +23,9 @@ type runStore struct {
 	plan  *Plan
 	model *OpenModel
 	// claim is [Live].Claim. disk, if it is set, takes its place for the rows and the log.
-	claim *rundir.Claim
-	disk  dataset.FS
+	claim     *rundir.Claim
+	disk      dataset.FS
+	diskClock diskClock
 	// predecessors has the folders of the unfinished earlier runs whose replies fit the job.
 	predecessors []string
 	// pictures is nil until [Live.Run] is called.
@@ -34,9 +35,9 @@ type runStore struct {
 // files returns the file system of the rows and the log.
 func (st *runStore) files() dataset.FS {
 	if st.disk != nil {
-		return st.disk
+		return timedDisk{st.disk, &st.diskClock}
 	}
-	return st.claim
+	return timedDisk{st.claim, &st.diskClock}
 }
 
 // Pictures returns the store of the run that [Live.Run] writes. All who write its pictures must use this one, because

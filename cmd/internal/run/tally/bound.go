@@ -96,7 +96,7 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 
 // Bound says what kept a run from being faster.
 type Bound struct {
-	// By is servers, environment, replay, methods, rewards, run.concurrency, machine or focus.
+	// By is servers, environment, replay, methods, rewards, run.concurrency, machine, focus, disk or trainer.
 	By string `json:"by"`
 	// Reason says what was so for a Share of the time.
 	Reason string  `json:"reason"`
@@ -128,7 +128,14 @@ type Parts struct {
 	Fixed      Fixed
 	// SetsCache says that the job gives the size of the KV cache, which may be wrong.
 	SetsCache bool
+	Disk      Disk
 }
+
+// Disk says for how many of Total seconds the run was in a call of its file system.
+type Disk struct{ Busy, Total float64 }
+
+// explains reports whether the disk has taken most of a wait for the writer that lasted so many seconds.
+func (d Disk) explains(seconds float64) bool { return d.Busy > 0 && d.Busy > min(seconds, d.Total)/2 }
 
 // Recomputed returns the share of the prompt tokens that the servers computed again.
 func Recomputed(servers []policy.Server) float64 {
@@ -150,14 +157,22 @@ func findCacheSize() Remedy {
 	return Change("leave out", "policy.cache_tokens", ", so that focus finds the size, or "+offload)
 }
 
-// HandOverBound returns the bound of a batch that has spent this share of its time in the hand-over.
-func HandOverBound(share float64) Bound {
-	return Bound{"focus", "finished groups waited to be written", share, writeLess()}
+// HandOverBound returns the bound of a batch that has spent handOver of its waited seconds in the hand-over.
+func HandOverBound(handOver, waited float64, disk Disk) Bound {
+	const reason = "finished groups waited to be written"
+	if disk.explains(handOver) {
+		return Bound{"disk", reason, handOver / waited, fasterDisk()}
+	}
+	return Bound{"focus", reason, handOver / waited, writeLess()}
 }
 
-// writeLess is the remedy for a slow writer. focus cannot tell whether it lacks a core or a fast disk.
+func fasterDisk() Remedy {
+	return Change("put", "output.dir", " on a faster disk, such as a local one, or keep other writers away from it")
+}
+
+// writeLess is the remedy for a writer that is slow in its own work.
 func writeLess() Remedy {
-	return Change("the writer needs a free core and a fast disk: put", "output.dir", " on one, or use less `output.compression`")
+	return Change("the writer needs a free core: give it one, or use less", "output.compression", "")
 }
 
 func moreCores() Remedy {
@@ -189,6 +204,10 @@ func (s Spent) Bound(p Parts, a Account) Bound {
 	// The embedded policy computes in this process. If it keeps the cores busy, the bound is the model, not focus.
 	modelUsesCores := p.Embedded && longest == t.Server
 	switch {
+	case s.unwritten > s.total/3 && p.Disk.explains(s.unwritten/s.total*min(s.total, p.Disk.Total)):
+		// No rollout starts while the disk holds up the writer, and then all start at once. That fills other queues, so the
+		// disk is asked first. The moments of workers add up to more than the time that has passed.
+		return Bound{"disk", "groups waited to be written", s.unwritten / s.total, fasterDisk()}
 	case s.busy > half && !modelUsesCores:
 		return Bound{"focus", "its work waited for a core", s.busy / s.total, moreCores()}
 	case s.unwritten > half:

@@ -125,3 +125,24 @@ func TestAnAccountSinceAResume(t *testing.T) {
 	assert.InDelta(t, 0, since.Mean.Reward, 1e-9)
 	assert.Zero(t, since.Slowest, "the slowest rollout is an earlier one")
 }
+
+func TestAWaitForTheWriterNamesTheDiskOnlyIfThatWasBusy(t *testing.T) {
+	for name, c := range map[string]struct {
+		unwritten time.Duration
+		disk      Disk
+		by        string
+	}{
+		"a slow disk, and a full cache after each wait": {40, Disk{Busy: 45, Total: 100}, "disk"},
+		"the moments are of ten workers":                {40, Disk{Busy: 4.5, Total: 10}, "disk"},
+		"the job has also waited for its trainer":       {40, Disk{Busy: 45, Total: 1000}, "disk"},
+		"a writer that compresses slowly":               {60, Disk{Busy: 5, Total: 100}, "focus"},
+		"a busy disk that holds up little":              {10, Disk{Busy: 60, Total: 100}, "servers"},
+	} {
+		var spent Spent
+		spent.Add(Moment{Unwritten: true}, c.unwritten*time.Second)
+		spent.Add(Moment{CacheFull: true}, (100-c.unwritten)*time.Second)
+		assert.Equal(t, c.by, spent.Bound(Parts{Disk: c.disk}, onServers).By, name)
+	}
+	assert.Equal(t, "disk", HandOverBound(8, 10, Disk{Busy: 7, Total: 60}).By)
+	assert.Equal(t, "focus", HandOverBound(8, 10, Disk{Busy: 1, Total: 60}).By)
+}

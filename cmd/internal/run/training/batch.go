@@ -108,17 +108,25 @@ func (s *Session) Batch(ctx context.Context, n int) (*Batch, error) {
 	})
 	var batch *Batch
 	var refusal error
+	unfilled := 0 // this call's part of s.unfilled
+	leave := func() {
+		from.awaited -= n
+		s.unfilled -= unfilled
+	}
 	err := s.await(ctx, func() bool {
 		batch, refusal = s.fill(from, n, began)
 		if batch == nil && refusal == nil {
+			s.unfilled += 1 - unfilled
+			unfilled = 1
+			s.tick()
 			return false
 		}
-		from.awaited -= n
+		leave()
 		s.wake()
 		return true
 	})
 	if err != nil {
-		s.change(func() { from.awaited -= n })
+		s.change(leave)
 	}
 	if err := cmp.Or(err, refusal); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package training
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -151,7 +152,7 @@ func (s *Session) trainedStep(trained []*group, drops dropCounts, version int) r
 		Metrics: s.trainedMetrics(trained, drops, version),
 		Taken:   treesOf(trained), Dropped: drops.reasons, After: s.restoredTree,
 	}
-	step.Bound = s.takeBound(accountOf(trained))
+	step.Bound = cmp.Or(s.takeTrainerTime().Bound(), s.takeBound(accountOf(trained)))
 	metrics(step.Metrics).bound(step.Bound)
 	s.totals.addStep(trained, version, step.Bound)
 	return step

@@ -38,6 +38,7 @@ func (s *Session) open(ctx context.Context, c *call) (done func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.calls[c] = true
+	s.tick()
 	if s.ended != nil {
 		c.end(s.ended)
 	}
@@ -46,6 +47,7 @@ func (s *Session) open(ctx context.Context, c *call) (done func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.calls, c)
+		s.tick()
 	}
 }
 

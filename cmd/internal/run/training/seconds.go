@@ -34,9 +34,18 @@ func (s *Session) addSeconds(step *rundir.Step, groups []*group, began time.Time
 	m[rundir.HandOver] = handOver
 	m["wait_s"] = waited
 
+	disk := s.disk()
+	trainer := s.takeTrainerTime()
 	step.Bound = s.takeBound(all.Seconds)
-	if handOver > all.Seconds.Slowest.Total() {
-		step.Bound = tally.HandOverBound(handOver / waited)
+	slowest := all.Seconds.Slowest.Total()
+	switch {
+	case trainer.Ahead && trainer.Waited == 0 && trainer.Total <= slowest/10:
+		// The trainer has taken this batch together with the last one, so nobody has waited for anybody.
+		step.Bound = tally.Bound{}
+	case trainer.Behind():
+		step.Bound = trainer.Bound()
+	case handOver > slowest:
+		step.Bound = tally.HandOverBound(handOver, waited, disk)
 	}
 	m.bound(step.Bound)
 }
@@ -47,8 +56,11 @@ func (s *Session) takeBound(seconds tally.Account) tally.Bound {
 	if s.run.Model.Can.Servers != nil {
 		servers = s.run.Model.Can.Servers()
 	}
-	bound := s.spent.Bound(s.run.Parts(servers), seconds)
+	parts := s.run.Parts(servers)
+	parts.Disk = s.disk()
+	bound := s.spent.Bound(parts, seconds)
 	s.spent = tally.Spent{}
+	s.disk = s.run.WatchDisk()
 	return bound
 }
 

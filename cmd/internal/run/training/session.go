@@ -101,6 +101,11 @@ type Session struct {
 	dropped dropCounts
 	// spent has what the job did since then.
 	spent tally.Spent
+	// disk says what the disk did since then.
+	disk  func() tally.Disk
+	clock trainerClock
+	// unfilled counts the calls of Batch that have found too few groups, and policyUsers those of WithPolicy.
+	unfilled, policyUsers int
 	// totals has the steps of this process, and the groups that were dropped before the last one.
 	totals Totals
 	// lastTree is a tree of the last batch.
@@ -133,6 +138,7 @@ func (s *Session) change(f func()) {
 }
 
 func (s *Session) wake() {
+	s.tick()
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
@@ -194,6 +200,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 	first := s.firstWeights(ctx, run, life)
 	s.change(func() {
 		s.run = run
+		s.disk = run.WatchDisk()
 		s.life = life
 		s.begun = true
 		s.playable = run.Schedule.Planned > 0

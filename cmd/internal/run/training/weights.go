@@ -126,7 +126,11 @@ func (s *Session) WithPolicy(ctx context.Context, f func(policy.Policy) error) e
 	}
 	return s.weightsGate.Pass(ctx, func() error {
 		known := false
-		s.change(func() { known = s.weights.known })
+		s.change(func() {
+			known = s.weights.known
+			s.policyUsers++
+		})
+		defer s.change(func() { s.policyUsers-- })
 		if !known {
 			return errUnknown // a move has failed in between
 		}
