@@ -22,7 +22,8 @@ class Output(TypedDict, total=False):
     has them. With once, each is one file in the folder columns/. A resumed run cannot change it. Default
     repeat."""
     max_mib: int
-    """Limits the folder of a job that serves a trainer, in MiB: the oldest training sequences and lines of logs
-    are deleted. focus run refuses it. Default 0: no limit."""
+    """Limits the folder of a job that serves a trainer, in MiB: the oldest training sequences, their images and
+    large columns, and lines of logs are deleted. The images of delivered batches stay while these fit into half
+    of the limit. focus run refuses it. Default 0: no limit."""
     shard_mib: int
     """The size at which a new file is started, in MiB. Default 256."""
