@@ -10,6 +10,7 @@ import pathlib
 import shutil
 import signal
 import sys
+from typing import Any
 
 from focus_rollouts import Job
 
@@ -53,7 +54,7 @@ def save_checkpoint(step: int, state: object) -> None:
 # A pre-emption must not look like success. Without a handler, the first process of a container ignores the signal.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
-saved = json.loads(latest.read_text()) if latest.exists() else {"step": 0, "state": None}
+saved: dict[str, Any] = json.loads(latest.read_text()) if latest.exists() else {"step": 0, "state": None}
 with Job(HERE / "job.yaml", out=options.out, listen=options.listen, set=options.set, state=saved["state"]) as job:
     # This is needed without a checkpoint too: the servers may have the weights of a step that was not saved.
     job.update_weights(weights_of(saved["step"]), version=saved["step"])
