@@ -4,6 +4,8 @@ python bench/cluster/schedulers.py slurm     needs root, and Debian's slurmctld,
 python bench/cluster/schedulers.py ray       needs the Python package ray, in the version that loopback.py names
 """
 
+import contextlib
+import json
 import os
 import sys
 from pathlib import Path
@@ -17,19 +19,29 @@ from loopback import ray_settings
 EXAMPLES = HERE.parents[1] / "examples/cluster"
 
 
-def slurm(t: Trial, node: Host) -> None:
-    settings = f"""ClusterName=test SlurmctldHost=node({node.address}) StateSaveLocation={node.home} SlurmdSpoolDir={node.home}
+def start_slurm(node: Host, cpus: int) -> dict[str, str]:
+    """Returns the variables for its commands."""
+    settings = f"""ClusterName=test SlurmctldHost={node.name}({node.address}) StateSaveLocation={node.home} SlurmdSpoolDir={node.home}
         SlurmctldPidFile={node.home}/ctld.pid SlurmdPidFile={node.home}/d.pid AuthType=auth/none CredType=cred/none
         ProctrackType=proctrack/linuxproc SelectType=select/cons_tres SelectTypeParameters=CR_CPU SlurmdParameters=config_overrides""".split()
     (node.disk / "slurm.conf").write_text(
         "\n".join(
-            [*settings, f"NodeName=node NodeAddr={node.address} CPUs=2", "PartitionName=all Nodes=node Default=YES\n"]
+            [
+                *settings,
+                f"NodeName={node.name} NodeAddr={node.address} CPUs={cpus}",
+                "PartitionName=all Nodes=ALL Default=YES\n",
+            ]
         )
     )
     env = {"SLURM_CONF": f"{node.home}/slurm.conf"}
     node.start("slurmctld", "-D", **env)
     until("Slurm listens", lambda: node.listens(6817))
     node.start("slurmd", "-D", **env)
+    return env
+
+
+def slurm(t: Trial, node: Host) -> None:
+    env = start_slurm(node, cpus=2)
     array = node.start(
         "sbatch",
         "--array=1-2",
@@ -46,6 +58,39 @@ def slurm(t: Trial, node: Host) -> None:
     node.start("scancel", "1_1", **env).succeeds()
     until("the cancelled worker has left", lambda: "left" in [worker["state"] for worker in t.progress()["workers"]])
     t.finish(node.start("sh", "-c", "until scontrol show job 1_2 | grep JobState=COMPLETED; do sleep 1; done", **env))
+
+
+def slurm_training(t: Trial, node: Host) -> None:
+    """Runs the coordinator with one worker, and kills its trainer after a checkpoint."""
+    env = start_slurm(node, cpus=16)
+    latest, log, steps = node.disk / "train-checkpoints/latest.json", node.disk / "train.out", 6
+    node.start(
+        "sbatch",
+        f"--chdir={EXAMPLES.parents[1]}",
+        EXAMPLES / "coordinator.sbatch",
+        f"--out={node.home}/train",
+        f"--steps={steps}",
+        "--set=tasks.epochs=10",
+        FOCUS_QUEUE_TOKEN=t.token,
+        PYTHONPATH=str(EXAMPLES.parents[1] / "python"),
+        SBATCH_OUTPUT=f"{node.home}/{log.name}",
+        **env,
+    ).succeeds()
+    until("there is a checkpoint", latest.exists)
+    for pid in family(1):  # this script is process 1 of its namespace
+        with contextlib.suppress(FileNotFoundError):
+            if Path(f"/proc/{pid}/cmdline").read_text().startswith("python\0examples/cluster/train.py"):
+                os.kill(pid, SIGKILL)
+    node.start("sh", "-c", "until scontrol show job 1 | grep JobState=COMPLETED; do sleep 1; done", **env).succeeds()
+    assert "try 1 of 20 has ended with code 137" in log.read_text(), log.read_text()
+    assert json.loads(latest.read_text())["step"] == steps
+    until("no worker is left", lambda: not queued_jobs(node, env))
+
+
+def queued_jobs(node: Host, env: dict[str, str]) -> list[str]:
+    queue = node.start("squeue", "--noheader", **env)
+    queue.succeeds()
+    return queue.said().splitlines()
 
 
 def ray(t: Trial, node: Host) -> None:
@@ -82,3 +127,6 @@ if __name__ == "__main__":
         trial.start_owner()
         scheduler(trial, trial.host("node"))
         print("the run has the digest of one machine")
+        if scheduler is slurm:
+            slurm_training(trial, trial.host("other"))
+            print("the training has gone on after a kill")
