@@ -3,7 +3,7 @@ package view
 import (
 	"net/http"
 
-	"focus/cmd/internal/run/metrics"
+	"focus/cmd/internal/run/metrics/progress"
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/rollout"
@@ -48,8 +48,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		}
 		send(prometheus.GaugeValue, "running", "1 while a process writes the run.", running)
 		last, _, _ := rundir.LastProgress(c.runs[i].dir) // the page of the run shows the error
-		metrics.Progress(last, send)
-		metrics.Servers(last, send)
+		progress.Counts(last, send)
+		progress.Servers(last, send)
 		// Only the viewer has this name, because promtool refuses the word "summary" in it.
 		send(prometheus.CounterValue, "unused_summary_tokens_total", "Tokens of background summaries that no rollout has used.", float64(last.UnusedSummaries.Tokens))
 		// Queries use the series focus_reward_sum, and Prometheus wants such a name only in a summary or a histogram.

@@ -6,11 +6,17 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"focus/cmd/internal/run/metrics/progress"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/cmd/internal/run/training"
 	"focus/internal/account"
 	"focus/policy"
+)
+
+const (
+	counter = prometheus.CounterValue
+	gauge   = prometheus.GaugeValue
 )
 
 // stalenessBounds are the upper bounds of the buckets of focus_group_staleness.
@@ -38,9 +44,9 @@ func (p *Process) metrics(totals *training.Totals) (all []prometheus.Metric) {
 	set := p.newSet()
 	p.sendState(set.add)
 	outages(p.progress, set.add)
-	Servers(withoutLeftServers(p.progress), set.add)
+	progress.Servers(withoutLeftServers(p.progress), set.add)
 	if p.before == nil {
-		inFlight(p.progress, set.add)
+		progress.InFlight(p.progress, set.add)
 	} else {
 		maps.Copy(set.samples, p.sinceStart())
 		scored := max(0, p.progress.Scored-p.before.Scored)
@@ -85,7 +91,7 @@ func (p *Process) metric(key seriesKey, s sample) prometheus.Metric {
 	return m
 }
 
-func (p *Process) sendState(send Send) {
+func (p *Process) sendState(send progress.Send) {
 	for _, s := range states {
 		value := 0.0
 		if s == p.state {
@@ -116,8 +122,8 @@ func (p *Process) sinceStart() map[seriesKey]sample {
 	return now.samples
 }
 
-func ofRun(p rundir.Progress, send Send) {
-	Progress(p, send)
+func ofRun(p rundir.Progress, send progress.Send) {
+	progress.Counts(p, send)
 	send(gauge, "rollouts_finished", "Finished rollouts, also from before the run was resumed.", float64(p.Finished))
 	for _, part := range account.Parts(p.Seconds.Mean) {
 		seconds := part.Seconds * float64(p.Seconds.Rollouts)
@@ -131,22 +137,22 @@ func withoutLeftServers(p rundir.Progress) rundir.Progress {
 	return p
 }
 
-func outages(p rundir.Progress, send Send) {
+func outages(p rundir.Progress, send progress.Send) {
 	send(gauge, "rollouts_waiting", "Rollouts that wait for a server or service that is gone.", float64(p.Waiting))
 	send(gauge, "outage_seconds", "The longest of these waits so far. The job stops at run.outage_wait.", p.Waited)
 }
 
-func dropped(reason string, groups int, send Send) {
+func dropped(reason string, groups int, send progress.Send) {
 	send(counter, "groups_dropped_total", "Groups that were generated and not used, by the reason.", float64(groups), "reason", reason)
 }
 
-func bound(b tally.Bound, send Send) {
+func bound(b tally.Bound, send progress.Send) {
 	if b.By != "" {
 		send(gauge, "bound_ratio", "Share of the time in which this part kept the run, or the last step, from being faster.", b.Share, "by", b.By)
 	}
 }
 
-func steps(t training.Totals, send Send) {
+func steps(t training.Totals, send progress.Send) {
 	send(counter, "steps_total", "Batches that the trainer has taken.", float64(t.Steps))
 	send(gauge, "weight_updates", "Updates of the weights in the whole training. A rollback lowers it.", float64(t.Updates))
 	send(counter, "trainer_wait_seconds_total", "Time that the trainer has waited for its batches.", t.Waited)

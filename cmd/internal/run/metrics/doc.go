@@ -18,6 +18,4 @@
 //     the scheme, the host and the port.
 //  4. /healthz fails only after the job has ended with an error. A restart does not help a process that starts, or that
 //     waits for a server or a coordinator.
-//
-// The viewer serves the metrics of [Progress] and [Servers] too, for the runs that it reads from their files.
 package metrics

@@ -1,4 +1,6 @@
-package metrics
+// Package progress turns the progress of a run into metrics. It stands apart so that the viewer, which serves them for
+// stored runs, does not depend on the engine.
+package progress
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,11 +16,11 @@ const (
 	gauge   = prometheus.GaugeValue
 )
 
-// Progress sends the counters and gauges of a run.
-func Progress(p rundir.Progress, send Send) {
+// Counts sends the counters and gauges of a run.
+func Counts(p rundir.Progress, send Send) {
 	send(gauge, "elapsed_seconds", "Time of the run, also before it was resumed.", p.Elapsed)
 	send(gauge, "rollouts_expected", "Rollouts of the whole job; 0 if that is not known.", float64(p.Rollouts))
-	inFlight(p, send)
+	InFlight(p, send)
 	send(counter, "rollouts_failed_total", "Rollouts that ended with a failure of the infrastructure.", float64(p.Failed))
 	send(counter, "rollouts_scored_total", "Rollouts with a reward.", float64(p.Scored))
 	send(counter, "rollouts_solved_total", "Rollouts with a reward above 0.", float64(p.Solved))
@@ -55,7 +57,8 @@ func Progress(p rundir.Progress, send Send) {
 	}
 }
 
-func inFlight(p rundir.Progress, send Send) {
+// InFlight sends the number of running rollouts, which a worker has too.
+func InFlight(p rundir.Progress, send Send) {
 	send(gauge, "rollouts_in_flight", "Rollouts that are being generated now.", float64(p.InFlight))
 }
 
