@@ -39,7 +39,7 @@ type seriesSet struct {
 	shown map[string]map[string]bool
 }
 
-// add implements [Send].
+// add implements [focus/cmd/internal/run/metrics/progress.Send].
 func (s seriesSet) add(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
 	key := seriesKey{name: name}
 	for i := range len(labels) / 2 {
