@@ -54,28 +54,40 @@ func watchStandstills(warnings *notice.Channel, isCallerStopped func() bool) (s 
 	s = &standstills{warnings: warnings, alive: time.Now()}
 	done := make(chan struct{})
 	var wg sync.WaitGroup
-	wg.Go(func() {
-		ticker := time.NewTicker(minStandstill / 5)
-		defer ticker.Stop()
-		wasStopped := false
-		for {
-			select {
-			case <-ticker.C:
-			case <-done:
-				return
-			}
-			s.soFar()
-			// Only the start of the caller's standstill counts. The clock of a later call starts when the caller goes on.
-			isStopped := isCallerStopped != nil && isCallerStopped()
-			if isStopped && !wasStopped {
-				s.add()
-			}
-			wasStopped = isStopped
-		}
-	})
+	wg.Go(func() { repeatUntil(done, func() { s.soFar() }) })
+	if isCallerStopped != nil {
+		// This needs its own goroutine. After a system call, a goroutine can wait for seconds behind all others of a
+		// busy process, and its silence would look like a standstill.
+		wg.Go(func() { s.watchCaller(done, isCallerStopped) })
+	}
 	return s, func() {
 		close(done)
 		wg.Wait()
+	}
+}
+
+// watchCaller counts only the start of the caller's standstill. The clock of a later call starts when the caller goes on.
+func (s *standstills) watchCaller(done <-chan struct{}, isCallerStopped func() bool) {
+	wasStopped := false
+	repeatUntil(done, func() {
+		isStopped := isCallerStopped()
+		if isStopped && !wasStopped {
+			s.add()
+		}
+		wasStopped = isStopped
+	})
+}
+
+func repeatUntil(done <-chan struct{}, look func()) {
+	ticker := time.NewTicker(minStandstill / 5)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			look()
+		case <-done:
+			return
+		}
 	}
 }
 

@@ -44,6 +44,19 @@ func TestOnlyAGapOrAStoppedCallerIsAStandstill(t *testing.T) {
 	})
 }
 
+func TestASlowLookAtTheCallerIsNoStandstill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, stop := watchStandstills(nil, func() bool {
+			time.Sleep(3 * minStandstill)
+			return false
+		})
+		defer stop()
+		check := s.fromNow()
+		time.Sleep(time.Minute)
+		require.NoError(t, check())
+	})
+}
+
 func TestATryIsRepeatedAfterAStandstill(t *testing.T) {
 	for name, c := range map[string]struct {
 		standstills, plays int
