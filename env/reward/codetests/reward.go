@@ -17,10 +17,10 @@ import (
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/codetask"
-	"focus/internal/ctxsync"
 	"focus/internal/defaults"
 	"focus/internal/notice"
 	"focus/internal/sandbox"
+	"focus/internal/standstill"
 	"focus/internal/throttle"
 	"focus/rollout"
 )
@@ -55,7 +55,7 @@ type scorer struct {
 	// lane lowers the number of replies that are tested at once when the host runs short of resources.
 	lane throttle.Lane
 	// references caches the results of the tests on reference solutions, for the few rows that have needed them.
-	references ctxsync.Memo[xxh3.Uint128, referenceRun]
+	references standstill.Memo[xxh3.Uint128, referenceRun]
 	warnings   *notice.Channel
 }
 

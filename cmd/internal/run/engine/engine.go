@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/internal/blame"
+	"focus/internal/standstill"
 	"focus/internal/throttle"
 	"focus/rollout"
 )
@@ -91,8 +92,8 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking, c.Policy.Abilities().PausedTime}
 	defer e.govern(ctx)()
 	defer e.sample()()
-	var stopWatching func()
-	e.standstills, stopWatching = watchStandstills(c.Warnings, c.IsCallerStopped)
+	e.standstills = &standstills{standstill.NewWatcher(), c.Warnings}
+	stopWatching := e.standstills.watcher.Start(c.IsCallerStopped)
 	defer stopWatching()
 	for name, s := range c.Sources {
 		e.sources[name] = c.open(s, c.Before(name))

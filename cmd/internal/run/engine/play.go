@@ -20,6 +20,7 @@ import (
 	"focus/internal/replay"
 	"focus/internal/replies"
 	"focus/internal/secret"
+	"focus/internal/standstill"
 	"focus/rollout"
 	"focus/search"
 )
@@ -161,9 +162,9 @@ func (e *engine) endTry(ctx context.Context, at *expansionRun, err error) (again
 		return false
 	case errors.Is(err, replay.ErrLost):
 		return true
-	case errors.Is(err, errStandstill):
+	case errors.Is(err, standstill.Err):
 		at.repeats++
-		return at.repeats <= maxRepeats
+		return at.repeats <= standstill.MaxRepeats
 	}
 	return !hadSession && at.openings.reported.Load() && e.makeRoom(ctx, at)
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,48 +13,13 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/internal/standstill"
 	"focus/rollout"
 	"focus/search"
 )
 
 // unwatched gets no sign of life from a ticker, so a sleep in a test is a standstill.
-func unwatched() *standstills { return &standstills{alive: time.Now()} }
-
-func TestOnlyAGapOrAStoppedCallerIsAStandstill(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		check := unwatched().fromNow()
-		time.Sleep(minStandstill)
-		require.NoError(t, check())
-		time.Sleep(minStandstill + time.Millisecond)
-		require.ErrorIs(t, check(), errStandstill)
-
-		var stopped atomic.Bool
-		s, stop := watchStandstills(nil, stopped.Load)
-		defer stop()
-		before := s.fromNow()
-		time.Sleep(time.Minute)
-		require.NoError(t, before(), "the ticker has run")
-		stopped.Store(true)
-		time.Sleep(time.Minute)
-		meanwhile := s.fromNow()
-		time.Sleep(time.Minute)
-		require.ErrorIs(t, before(), errStandstill)
-		require.NoError(t, meanwhile())
-	})
-}
-
-func TestASlowLookAtTheCallerIsNoStandstill(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, stop := watchStandstills(nil, func() bool {
-			time.Sleep(3 * minStandstill)
-			return false
-		})
-		defer stop()
-		check := s.fromNow()
-		time.Sleep(time.Minute)
-		require.NoError(t, check())
-	})
-}
+func unwatched() *standstills { return &standstills{watcher: standstill.NewWatcher()} }
 
 func TestATryIsRepeatedAfterAStandstill(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -63,8 +27,8 @@ func TestATryIsRepeatedAfterAStandstill(t *testing.T) {
 		fails              bool
 	}{
 		"none":           {standstills: 0, plays: 1},
-		"the most":       {standstills: maxRepeats, plays: maxRepeats + 1},
-		"in all repeats": {standstills: 100, plays: maxRepeats + 1, fails: true},
+		"the most":       {standstills: standstill.MaxRepeats, plays: standstill.MaxRepeats + 1},
+		"in all repeats": {standstills: 100, plays: standstill.MaxRepeats + 1, fails: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			plays := 0
@@ -72,7 +36,7 @@ func TestATryIsRepeatedAfterAStandstill(t *testing.T) {
 				plays++
 				if plays <= c.standstills {
 					time.Sleep(time.Minute)
-					assert.ErrorIs(t, x.Log.Check(), errStandstill, name)
+					assert.ErrorIs(t, x.Log.Check(), standstill.Err, name)
 				}
 				return []agent.Checkpoint{{State: *x.From}, {State: *x.From}}, nil
 			})}}
@@ -84,7 +48,7 @@ func TestATryIsRepeatedAfterAStandstill(t *testing.T) {
 				require.Nil(t, got.Failure, name)
 				return
 			}
-			require.Equal(t, causeStandstill, got.Failure.Cause)
+			require.Equal(t, standstill.Cause, got.Failure.Cause)
 			require.True(t, playedAgain(got.Failure))
 			require.Len(t, got.Path, 1, "no branch may start from a checkpoint of that try")
 		})
@@ -102,7 +66,7 @@ func TestWhichRewardIsRepeatedAfterAStandstill(t *testing.T) {
 		"it reads the environment":   {reward: reward.Reward{ReadsEnv: true}, session: "a", standstills: 1, calls: 1},
 		"it may read episode.env":    {reward: reward.Reward{TakesEpisode: true}, session: "a", standstills: 1, calls: 1},
 		"it reads what has no state": {reward: reward.Reward{ReadsEnv: true}, standstills: 1, calls: 2, scored: true},
-		"it never has enough time":   {standstills: 100, calls: maxRepeats + 1},
+		"it never has enough time":   {standstills: 100, calls: standstill.MaxRepeats + 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls := 0

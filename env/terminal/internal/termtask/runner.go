@@ -12,9 +12,9 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"focus/internal/blame"
-	"focus/internal/ctxsync"
 	"focus/internal/notice"
 	"focus/internal/sandbox"
+	"focus/internal/standstill"
 )
 
 // Runner opens and verifies the sandboxes of tasks. It is safe for concurrent use.
@@ -29,10 +29,10 @@ type Runner struct {
 	// AllowHacks gives a reward hack the verdict of the task's own harness.
 	AllowHacks bool
 
-	trials ctxsync.Memo[xxh3.Uint128, trial]
+	trials standstill.Memo[xxh3.Uint128, trial]
 	// watchedReferences caches the run of each task's reference solution under the watch for hacks, for the tasks that
 	// have needed one.
-	watchedReferences ctxsync.Memo[xxh3.Uint128, watchedRun]
+	watchedReferences standstill.Memo[xxh3.Uint128, watchedRun]
 	// needs has what each task's trial run has shown about its downloads, as a [needs], by the task's key.
 	needs sync.Map
 	// deadHosts has the download hosts that have never answered, and for which the job has waited in vain.
