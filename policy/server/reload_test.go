@@ -149,6 +149,20 @@ func TestAReloadLeavesTheWeightsOfOthersAlone(t *testing.T) {
 	}
 }
 
+func TestALateAnswerWithTheLastLabelPreventsNoReload(t *testing.T) {
+	afterAnUpdate(t, func(t *testing.T, f *farm, p *Policy, folder string) {
+		r := p.fleet.all()[1]
+		late, _ := p.fleet.lastObserved(r)
+		require.NoError(t, p.LoadWeights(t.Context(), folder, "2"))
+		p.fleet.observe(r, late)
+		time.Sleep(time.Minute)
+		require.Equal(t, "a:2=one b:2=one", f.truth(p))
+		f.with("b", (*machine).restart)
+		time.Sleep(time.Minute)
+		require.Equal(t, []string{"http://b"}, p.Abilities().Restarted(t.Context()))
+	})
+}
+
 func TestAReloadBringsBackAnAdapter(t *testing.T) {
 	model := namedCheckpoint(t, "model")
 	adapter := filepath.Join(t.TempDir(), "one")

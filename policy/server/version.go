@@ -45,7 +45,11 @@ func (l *ledger) observe(r *replica, s observedState) {
 	if w := l.served.newest.Load(); w.training != nil {
 		// Under a trainer, only its updates make new weights, and a new label does not.
 		w.acceptManualReload(r, s)
-		if pr := w.proofFor(r); s.Trained && pr.holds(r.observed) && !pr.holds(s) && !r.probeResult.Load().Router {
+		switch pr := w.proofFor(r); {
+		case pr.holds(s):
+			// A slow answer with the label of the update before can have looked like another training.
+			r.takenOver = false
+		case s.Trained && pr.holds(r.observed) && !r.probeResult.Load().Router:
 			r.takenOver = true
 		}
 	} else if l.isUpdate(r, s.Name) {
