@@ -10,6 +10,7 @@ import signal
 import subprocess
 import sys
 import sysconfig
+import threading
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
@@ -61,6 +62,16 @@ def refuse_in_worker() -> None:
             "this line starts a job while a worker of another job imports the file. Pass the function itself, as in Job(reward=score), "
             'or put what the script does under `if __name__ == "__main__":`'
         )
+
+
+def visible_flags(
+    *, out: str, max_staleness: int, version: int | str, replace: bool, addr: str, listen: str
+) -> list[str]:
+    """Returns the flags of `focus job` that can have no secret."""
+    values = {"out": out, "max-staleness": max_staleness, "version": version, "replace": replace, "addr": addr}
+    if listen:
+        values["listen"] = listen
+    return [f"--{name}={value}" for name, value in values.items()]
 
 
 def start(
@@ -118,6 +129,21 @@ def ends_well(error: BaseException | None) -> bool:
     if isinstance(error, SystemExit):
         return error.code in (None, 0)
     return error is None or isinstance(error, NoTasksLeft)
+
+
+def is_done_now(at_start: BaseException | None) -> bool:
+    """Says whether a training is done if it closes its job at this point.
+
+    at_start: the exception that was being handled when the job started. A trainer that falls back to a fresh start in
+    an `except` has not failed because of that one.
+    """
+    error = sys.exception()
+    if error is at_start:
+        error = None
+    if error is None and not threading.main_thread().is_alive():
+        # A handler of `atexit` runs when the exception that has ended the program is no longer being handled.
+        error = getattr(sys, "last_value", None)
+    return ends_well(error)
 
 
 def end(

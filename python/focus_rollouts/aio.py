@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
-import sys
 from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, ParamSpec, Self, TypeVar
@@ -60,7 +59,7 @@ class AsyncJob:
     async def close(self) -> None:
         """Ends the job as `Job.close` does."""
         if self.job._is_done is None:  # the thread that closes the job does not see this task's exception
-            self.job._is_done = _program.ends_well(sys.exception())
+            self.job._is_done = _program.is_done_now(self.job._error_at_start)
         await self._awaited(self.job.close)()
 
     async def batch(self, groups: int, *, timeout: float | None = None) -> Batch:

@@ -73,6 +73,7 @@ class Job:
     """
 
     _is_done: bool | None = None  # Whether the training is done. None until a caller has said so.
+    _error_at_start: BaseException | None = None
 
     def __init__(
         self,
@@ -103,15 +104,12 @@ class Job:
         if earlier := _started.get(place):  # a cell of a notebook runs again
             earlier._is_done = False
             earlier.close()
-        flags = {
-            "out": os.fspath(out or ""),
-            "max-staleness": max_staleness,
-            "version": version or self._keys.version or version,
-            "replace": replace,
-            "addr": addr,
-        }
-        flags |= {"listen": listen} if listen else {}
-        line = [f"--{name}={value}" for name, value in flags.items()]
+        self._error_at_start = sys.exception()
+        out = os.fspath(out or "")
+        version = version or self._keys.version or version
+        line = _program.visible_flags(
+            out=out, max_staleness=max_staleness, version=version, replace=replace, addr=addr, listen=listen
+        )
         trainer = {"max_steps": int(max_steps)} if max_steps else dict(self._trainer())
         if self._keys.lines:
             trainer["ranks"] = 1 + len(self._keys.lines)
@@ -222,7 +220,7 @@ class Job:
 
         Its workers end too. They wait for a restart instead if an exception is on its way, if the job got a signal, or if you never close it.
         """
-        done = _program.ends_well(sys.exception()) if self._is_done is None else self._is_done
+        done = _program.is_done_now(self._error_at_start) if self._is_done is None else self._is_done
         if self.pid and (pending := self._end.detach()):
             _program.end(*pending[2], done=done)
         elif not self.pid and self._link:  # the program has not started

@@ -32,7 +32,7 @@ def score(response, answer):
 }
 
 TRAINER = """
-import asyncio, contextlib, os, signal, sys
+import asyncio, atexit, contextlib, os, signal, sys
 from focus_rollouts import AsyncJob, Job, JobError
 
 def start():
@@ -58,6 +58,7 @@ FAILURES = {
     "an exception without a block": "job = start(); job.batch(1); raise MemoryError",
     "an exit without a block": "job = start(); job.batch(1); sys.exit(1)",
     "a close on the way out, as in the plug-ins": "with contextlib.closing(start()) as job: job.batch(1); raise MemoryError",
+    "a close at the exit": "job = start(); atexit.register(job.close); job.batch(1); raise MemoryError",
     "an exception in a coroutine": "asyncio.run(in_loop())",
     "a close in a coroutine": "asyncio.run(closed_in_loop())",
     "a pre-emption": """
@@ -70,6 +71,16 @@ with start() as job:
 sys.exit(1)
 """,
 }
+SUCCESSES = {
+    "a close at the exit": "job = start(); atexit.register(job.close); job.batch(1)",
+    "a fresh start in place of a resume": """
+try:
+    raise FileNotFoundError("no checkpoint")
+except FileNotFoundError:
+    with contextlib.closing(start()) as job:
+        job.batch(1)
+""",
+}
 
 
 class WorkersTest(unittest.TestCase):
@@ -79,10 +90,10 @@ class WorkersTest(unittest.TestCase):
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.address = f"127.0.0.1:{free.getsockname()[1]}"
 
-    def worker(self):
+    def worker(self, *flags):
         process = self.enterContext(
             subprocess.Popen(
-                [_program.find(None), "work", f"nats://{self.address}", "--dir", self.dir / "worker"], cwd="/"
+                [_program.find(None), "work", f"nats://{self.address}", "--dir", self.dir / "worker", *flags], cwd="/"
             )
         )
         self.addCleanup(process.kill)
@@ -107,6 +118,13 @@ class WorkersTest(unittest.TestCase):
         train("with start() as job: job.batch(1); open(job._run.path / 'done', 'x').close(); sys.exit(0)")
         self.assertTrue((self.dir / "run/done").exists())
         self.assertEqual(worker.wait(), 0)
+
+    def test_a_close_ends_the_workers_of_a_trainer_that_has_not_failed(self):
+        for name, ending in SUCCESSES.items():
+            with self.subTest(name):
+                worker = self.worker("--wait=30s")
+                subprocess.run([sys.executable, "-c", TRAINER + ending, self.address, self.dir / "run"], check=True)
+                self.assertEqual(worker.wait(), 0)
 
     def test_a_signal_is_no_success(self):
         command = [_program.find(None), "job", runs.REPOSITORY / "examples/train/job.yaml", "--out", self.dir / "run"]
