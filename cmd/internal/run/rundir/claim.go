@@ -4,11 +4,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"focus/dataset"
 )
@@ -119,8 +121,11 @@ func (c *Claim) locate(path string) string {
 	case strings.HasSuffix(path, ".tmp"):
 		return c.private(path)
 	}
-	return c.own + "/../" + c.relative(path) // filepath.Join would drop the way through the claim's folder
+	return c.through(path)
 }
+
+// through returns a way to a path of the run that leads through the claim's folder. [filepath.Join] would shorten it.
+func (c *Claim) through(path string) string { return c.own + "/../" + c.relative(path) }
 
 // Create implements [dataset.FS]. A temporary file stays in the claim's folder until it is renamed.
 func (c *Claim) Create(path string) (dataset.File, error) {
@@ -132,7 +137,40 @@ func (c *Claim) Create(path string) (dataset.File, error) {
 }
 
 // Rename implements [dataset.FS].
-func (c *Claim) Rename(from, to string) error { return c.explain(os.Rename(c.locate(from), to)) }
+func (c *Claim) Rename(from, to string) error {
+	err := os.Rename(c.locate(from), to)
+	if c != nil && errors.Is(err, syscall.EXDEV) {
+		err = c.moveToOtherDisk(c.locate(from), to)
+	}
+	return c.explain(err)
+}
+
+// moveToOtherDisk is for a folder of the run that is a link or a mount, which no rename from the claim's folder reaches.
+func (c *Claim) moveToOtherDisk(from, to string) error {
+	beside := c.through(to + filepath.Base(c.own) + ".tmp") // no other process has this name
+	if err := copyToDisk(from, beside); err != nil {
+		_ = os.Remove(beside) // it may not exist
+		return err
+	}
+	if err := os.Rename(beside, to); err != nil {
+		return err
+	}
+	return os.Remove(from)
+}
+
+// copyToDisk copies a file, and syncs the copy.
+func copyToDisk(from, to string) error {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	out, err := os.Create(to)
+	if err != nil {
+		return errors.Join(err, in.Close())
+	}
+	_, err = io.Copy(out, in)
+	return errors.Join(err, out.Sync(), out.Close(), in.Close())
+}
 
 // Remove implements [dataset.FS].
 func (c *Claim) Remove(path string) error {
@@ -140,10 +178,16 @@ func (c *Claim) Remove(path string) error {
 		return os.Remove(path)
 	}
 	// A temporary file of this process is in the claim's folder already. Any other is moved there first.
-	if err := os.Rename(path, c.private(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return c.explain(err)
+	moveErr := os.Rename(path, c.private(path))
+	isOnOtherDisk := errors.Is(moveErr, syscall.EXDEV)
+	if moveErr != nil && !isOnOtherDisk && !errors.Is(moveErr, fs.ErrNotExist) {
+		return c.explain(moveErr)
 	}
-	return c.explain(os.Remove(c.private(path)))
+	err := os.Remove(c.private(path))
+	if isOnOtherDisk && errors.Is(err, fs.ErrNotExist) {
+		err = os.Remove(c.through(path))
+	}
+	return c.explain(err)
 }
 
 // MkdirAll implements [dataset.FS]. An empty folder damages no run.

@@ -79,3 +79,38 @@ func TestALateStepOfAnOlderProcessRollsNothingBack(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, map[rollout.TreeID]dataset.Use{"a": {Step: 1}, "b": {Step: 2}}, got.Uses)
 }
+
+// An operator whose disk fills up may move shards/ to another one, and leave a link.
+func TestAClaimWritesToAFolderOnAnotherDisk(t *testing.T) {
+	dir := t.TempDir()
+	other, err := os.MkdirTemp("/dev/shm", "focus-test-")
+	if err != nil {
+		t.Skip("this machine has no second file system")
+	}
+	t.Cleanup(func() { require.NoError(t, os.RemoveAll(other)) })
+	require.NoError(t, os.Symlink(other, filepath.Join(dir, "shards")))
+	path := filepath.Join(dir, "shards", "rows")
+	older, err := TakeOver(dir)
+	require.NoError(t, err)
+	require.NoError(t, dataset.WriteFile(older, path, []byte("older")))
+	requireText(t, path, "older")
+
+	newer, err := TakeOver(dir)
+	require.NoError(t, err)
+	require.ErrorIs(t, older.Remove(path), ErrTakenOver)
+	require.ErrorIs(t, dataset.WriteFile(older, path, []byte("late")), ErrTakenOver)
+	requireText(t, path, "older")
+
+	require.NoError(t, dataset.WriteFile(newer, path, []byte("newer")))
+	requireText(t, path, "newer")
+	require.NoError(t, newer.Remove(path))
+	unfinished, err := newer.Create(path + ".tmp")
+	require.NoError(t, err)
+	require.NoError(t, unfinished.Close())
+	require.NoError(t, newer.Remove(path+".tmp"))
+	for _, folder := range []string{other, newer.own} {
+		left, err := os.ReadDir(folder)
+		require.NoError(t, err)
+		require.Empty(t, left, folder)
+	}
+}

@@ -11,7 +11,8 @@
 //     from there. A file is deleted by a rename into it. The check of the claim and the change are thus one call to the
 //     file system, and a process that was suspended cannot come between them.
 //  2. A file of the log of replies is made by a path through the private folder. An older process can still append
-//     to the file that it has open, which no other process writes.
+//     to the file that it has open, which no other process writes. Such a path also takes the place of rule 1 in a
+//     folder of the run that is on another disk.
 //  3. The job calls [Claim.Check] once a second, and before what is no rename: a line of a log, each request
 //     of an update of the weights, and the end of the queue.
 //
