@@ -60,8 +60,13 @@ func (u *unsettled) keep(task uint64, p place) {
 	}
 }
 
-func (u *unsettled) noteResent(p place) {
-	if at, ok := u.placeOf(p); ok {
+// noteResent keeps the place before which a later life must begin to see both entries, and so to count the request.
+func (u *unsettled) noteResent(sent, again place) {
+	at, ok := u.placeOf(sent)
+	if !ok {
+		at, ok = u.placeOf(again) // the log of another run is always read whole
+	}
+	if ok {
 		u.resent = append(u.resent, at)
 	}
 }

@@ -126,3 +126,27 @@ func TestABookmarkKeepsTheCountOfResentRequests(t *testing.T) {
 		time.Sleep(time.Hour) // the requests of the first life end
 	})
 }
+
+func TestABookmarkKeepsTheCountOfRequestsThatAReusedRunHadSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reused, dir := t.TempDir(), t.TempDir()
+		go ask(t, resume(t, reused, Bookmark{}).source(slow()), "a", 1000)
+		time.Sleep(time.Second)
+		var from Bookmark
+		var resent []int64
+		for life := range 3 {
+			l, err := Resume(dir, header, from, reused)
+			require.NoError(t, err)
+			if life == 0 {
+				ask(t, l.source(echoes()), "a", 1000)
+			} else {
+				l.Settle("a")
+			}
+			resent = append(resent, l.Counts().Resent)
+			from = l.Bookmark()
+			require.NoError(t, l.Close())
+		}
+		time.Sleep(time.Hour) // the request of the reused run ends
+		require.Equal(t, []int64{1, 1, 1}, resent)
+	})
+}

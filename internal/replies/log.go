@@ -232,7 +232,7 @@ func (l *Log) put(n name, p place) {
 	}
 	if old, ok := of[n.request]; ok && old.kind == kindSent && old.file != p.file {
 		l.resent++
-		l.unsettled.noteResent(old)
+		l.unsettled.noteResent(old, p)
 	}
 	// [Log.send] keeps the place for a request of this life, whose entry can come after its task has ended.
 	if p.kind != kindSent || p.origin != ours {
