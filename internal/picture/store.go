@@ -95,6 +95,7 @@ func (s *Store) Put(p rollout.Picture) error {
 	if !ValidHash(p.SHA256) {
 		return fmt.Errorf("store a picture: %.80q is not a SHA-256", p.SHA256)
 	}
+	s.usage.note(p.SHA256, 0, nil) // the call that this one waits for may have noted an earlier period
 	// A second caller waits, because a file that has its name is not yet safe on the disk.
 	_, err, _ := s.writing.Do(p.SHA256, func() (any, error) {
 		if s.Has(p.SHA256) {
