@@ -235,3 +235,80 @@ func TestARunWithoutALimitLeavesTheRestOfADeletedPair(t *testing.T) {
 	}
 	require.FileExists(t, filepath.Join(cfg.Dir, nameShard(tableSamples, 0)))
 }
+
+func TestAnEndlessRunGoesOnWithoutItsFolderOfShards(t *testing.T) {
+	cfg := endless(t, t.TempDir())
+	write(t, cfg, simple("a"), simple("b"))
+	require.NoError(t, os.RemoveAll(filepath.Join(cfg.Dir, shardsDir)))
+	w, err := Resume(cfg)
+	require.NoError(t, err)
+	require.NoError(t, w.Write(build(t, simple("c"))))
+	require.NoError(t, w.Close())
+	require.Equal(t, 1, proved(t, cfg.Dir).Groups)
+}
+
+// A reader begins with the oldest shard, which is also the next one that the limit deletes.
+func TestFilesThatLeaveWithTheirShardAreNoDamage(t *testing.T) {
+	group := func(i int) Rows {
+		image := noisePicture(t, i)
+		g := showing(fmt.Sprint(i), image, image, image)
+		g.Task.Truth = json.RawMessage(fmt.Sprintf(`"%d %s"`, i, strings.Repeat("x", 30_000)))
+		return build(t, g)
+	}
+	// begin returns a reader of a run with one group. The run moves on when the reader has opened its second shard.
+	begin := func(t *testing.T) *Run {
+		cfg := endless(t, t.TempDir())
+		cfg.LargeColumns = largeOnce
+		cfg.MaxBytes = 1
+		w, err := Create(cfg)
+		require.NoError(t, err)
+		require.NoError(t, w.Write(group(0)))
+		run, err := Read(cfg.Dir)
+		require.NoError(t, err)
+		opened := 0
+		run.seen = func(Shard, Metadata, int) {
+			opened++
+			if opened == 2 {
+				require.NoError(t, w.Write(group(1)))
+				require.NoError(t, w.Close())
+			}
+		}
+		return run
+	}
+	t.Run("index", func(t *testing.T) {
+		t.Setenv("XDG_CACHE_HOME", t.TempDir())
+		run := begin(t)
+		_, err := run.Index(run.Manifest.Pairs()[0])
+		require.ErrorIs(t, err, ErrDeleted)
+		require.NotErrorIs(t, err, ErrDamaged)
+	})
+	t.Run("verify", func(t *testing.T) {
+		run := begin(t)
+		v := newVerifier(run, recentIDs)
+		defer v.close()
+		v.pair(run.Manifest.Shards)
+		report, err := v.done()
+		require.NoError(t, err)
+		require.Empty(t, report.Problems)
+		require.Empty(t, report.Digest)
+	})
+}
+
+// vanishing is a disk on which another process removes each file first.
+type vanishing struct{ osFS }
+
+func (vanishing) Remove(path string) error {
+	_ = os.Remove(path) // the second call reports what matters
+	return os.Remove(path)
+}
+
+// A process whose run is taken over can still finish a picture.
+func TestAResumeMindsNoUnfinishedPictureThatIsGone(t *testing.T) {
+	cfg := endless(t, t.TempDir())
+	write(t, cfg, withPictures(t, "a"))
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, picture.Folder, picture.TempPrefix+"1"), nil, 0o600))
+	cfg.FS = vanishing{}
+	w, err := Resume(cfg)
+	require.NoError(t, err)
+	require.NoError(t, w.Close())
+}

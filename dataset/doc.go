@@ -69,7 +69,8 @@
 //  9. All files in the manifest are complete and on disk. A shard is written
 //     under a temporary name, synced and renamed, and its directory is synced,
 //     before the manifest lists it. The manifest is replaced in the same way.
-//     [Create] and [Resume] delete all other files in shards/.
+//     [Create] and [Resume] delete the shards that were never listed. A picture
+//     or large value is deleted only when no listed shard names it.
 //  10. A reader checks the size and SHA-256 of a file before it reads it, and
 //     the number of rows afterwards. This is necessary because Arrow streams
 //     have no checksum, and a stream that was cut off can look complete.

@@ -131,6 +131,9 @@ func scanShard[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R
 			rec := rd.Record()
 			for i := range int(rec.NumRows()) {
 				row, err := read(rec, i)
+				if s.lostFileWith(r.Dir, err) {
+					return ErrDeleted
+				}
 				if err != nil {
 					return fmt.Errorf("row %d: %w", n, err)
 				}

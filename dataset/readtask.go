@@ -119,7 +119,9 @@ func (p *pair) checkLargeValues(t treeRows) {
 		checked = s.task
 		if s.task == nil || p.v.run.Manifest.Format < formatOnce {
 			p.v.problem(p.samplesShard.Name, p.rowOf[s], ErrText.Error(), "info has task.large in a form or a format in which focus does not write it")
-		} else if _, err := s.task.whole(); err != nil {
+		} else if _, err := s.task.whole(); p.samplesShard.lostFileWith(p.v.run.Dir, err) {
+			p.v.unread = true
+		} else if err != nil {
 			p.v.problem(p.samplesShard.Name, p.rowOf[s], checkFile, "%v", err)
 		}
 	}

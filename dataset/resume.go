@@ -72,7 +72,8 @@ func Resume(cfg Config) (*Writer, error) {
 	}
 	trees := map[rollout.TreeID]bool{}
 	if cfg.ForgetTrees {
-		err = checkNewestShard(cfg, m)
+		// Whoever deletes all old shards may delete their folder too.
+		err = errors.Join(checkNewestShard(cfg, m), cfg.FS.MkdirAll(filepath.Join(cfg.Dir, shardsDir)))
 	} else {
 		trees, err = committedTrees(cfg, m)
 	}
@@ -162,7 +163,8 @@ func sweepPictures(cfg Config, folder string) error {
 		if !tempPicture.MatchString(name) {
 			continue
 		}
-		if err := cfg.FS.Remove(filepath.Join(dir, name)); err != nil {
+		// A process whose run was just taken over may have finished the file meanwhile.
+		if err := cfg.FS.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("delete an unfinished picture: %w", err)
 		}
 	}

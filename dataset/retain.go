@@ -217,6 +217,18 @@ func (s Shard) deletedFrom(dir string) bool {
 	return err == nil && m.mayHaveDeleted(s.Name) && !slices.ContainsFunc(m.Shards, func(listed Shard) bool { return listed.Name == s.Name })
 }
 
+// lostFileWith reports whether err is about a file that the writer has deleted together with the shard. A reader can
+// still have the shard open then.
+func (s Shard) lostFileWith(dir string, err error) bool {
+	return errors.Is(err, fs.ErrNotExist) && s.deletedFrom(dir)
+}
+
+// hasLostShards reports whether the writer has taken shards out of the manifest since r was read.
+func (r *Run) hasLostShards() bool {
+	now, err := readManifest(r.Dir)
+	return err == nil && now.Deleted > r.Manifest.Deleted
+}
+
 // mayHaveDeleted reports whether a file that the manifest does not list can be one of its deleted shards.
 func (m Manifest) mayHaveDeleted(name string) bool {
 	_, number, ok := Shard{Name: name}.parse()

@@ -73,16 +73,8 @@ func verifyFrom(dir string, from int, mem memory.Allocator, maxIDs int, receipts
 	if err != nil {
 		return Report{}, fmt.Errorf("verify: %w", err)
 	}
-	v := &verifier{
-		run: &Run{Dir: dir, Manifest: m, mem: mem, receipts: receipts, tasks: &taskReader{dir: dir}}, ids: sha256.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
-		report: Report{
-			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards), Deleted: m.Deleted,
-			Kinds: map[Kind]int{}, Problems: []Problem{},
-		},
-	}
-	defer v.aside.Close()
-	defer v.digest.rows.Close()
-	defer v.pictures.Close()
+	v := newVerifier(&Run{Dir: dir, Manifest: m, mem: mem, receipts: receipts, tasks: &taskReader{dir: dir}}, maxIDs)
+	defer v.close()
 	if m.State == StateOpen {
 		v.problem(ManifestName, -1, checkUnfinished, "the job is still running, or its process was killed")
 	}
@@ -126,6 +118,23 @@ type verifier struct {
 	first     *Metadata
 	firstName string
 	*seen
+}
+
+func newVerifier(run *Run, maxIDs int) *verifier {
+	m := run.Manifest
+	return &verifier{
+		run: run, ids: sha256.New(), seen: newSeen(maxIDs), digest: digest{format: m.Format},
+		report: Report{
+			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards), Deleted: m.Deleted,
+			Kinds: map[Kind]int{}, Problems: []Problem{},
+		},
+	}
+}
+
+func (v *verifier) close() {
+	v.pictures.Close()
+	v.digest.rows.Close()
+	v.aside.Close()
 }
 
 func (v *verifier) problem(file string, row int, check, format string, args ...any) {

@@ -25,6 +25,7 @@ func (v *verifier) notePictures(t treeRows) {
 func (v *verifier) checkPictureFiles() error {
 	store := picture.NewStore(v.run.Dir)
 	last := ""
+	hasLostShards := false
 	return v.pictures.Ascending(func(sum hashsort.Hash) {
 		name := hex.EncodeToString(sum[:])
 		if name == last {
@@ -32,6 +33,12 @@ func (v *verifier) checkPictureFiles() error {
 		}
 		last = name
 		data, err := store.Read(name)
+		if errors.Is(err, fs.ErrNotExist) && (hasLostShards || v.run.hasLostShards()) {
+			// The job is running, and has deleted old rows with their pictures during this check.
+			hasLostShards = true
+			v.unread = true
+			return
+		}
 		v.report.Pictures++
 		v.report.PictureBytes += int64(len(data))
 		switch file := picture.Folder + "/" + name; {
