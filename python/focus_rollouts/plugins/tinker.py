@@ -31,6 +31,7 @@ class TinkerPolicy(ServedPolicy):
             trainer.forward_backward(policy.data(batch.rows()), "importance_sampling")
 
     A job with `sampling.min_p`, `arrays` or images is refused. A rejected key, a spent budget or an expired checkpoint raises `JobError`.
+    Each open `Job` needs a policy of its own, because an update changes the weights of only one job.
 
     client: The result of `create_sampling_client(model_path=…)`. Rows have that path as their version.
     version: The name of weights that have no path, such as a base model. They must not change, so the client must not be of the kind `inflight`.
@@ -82,10 +83,13 @@ class TinkerPolicy(ServedPolicy):
     ) -> None:
         """Gives a job new weights. It waits for the replies under way, which keep the version of the old ones.
 
-        job: The job that has this policy.
+        job: The job that was made with `policy=` this object. With an `AsyncJob`, use `await asyncio.to_thread(policy.update, job.job, client)`.
         client: The new weights, or a function that trains and returns them. No request is open while that function runs. SkyRL's server needs it for `optim_step`, because it samples and trains with the same copy of the weights.
         version: As for `TinkerPolicy`. Name a checkpoint by its step, such as `step-12`, if rewards read `trainer_state`.
         """
+        if not self._is_policy_of(job):
+            # That job would go on with its own weights, and give their tokens the name of the new ones.
+            raise ValueError("job: pass the Job that was made with policy= this TinkerPolicy")
         is_unknown = False
         job.pause()
         try:
@@ -123,6 +127,10 @@ class TinkerPolicy(ServedPolicy):
     def summary(self) -> str:
         """Returns `tokens` as a line."""
         return f"{self._relay.read} tokens read, {self._relay.sampled} sampled, {self._trained} trained"
+
+    def _is_policy_of(self, job: Job) -> bool:
+        settings = job._keys.settings if isinstance(job, Job) else []
+        return self._variable in next((one for one in reversed(settings) if one.startswith("policy=")), "")
 
     def _job_keys(self) -> dict[str, Any]:
         if self._variable not in os.environ:

@@ -76,6 +76,8 @@ class Pairs(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, guard.environment(front.url)))
         client = self.enterContext(guard.service()).create_sampling_client(base_model="mock").result()
         policy = self.enterContext(TinkerPolicy(client, version="0", window=server.WINDOW, tokenizer="./model"))
+        # The trial writes the policy's keys into its job file.
+        self.enterContext(mock.patch.object(policy, "_is_policy_of", return_value=True))
         usual = jobs.policy_keys
 
         def policy_keys(*args: Any) -> Json:

@@ -289,6 +289,14 @@ class Refusals(WithServer):
         with self.assertRaisesRegex(TypeError, "url: the sampling client decides"):
             TinkerPolicy(self.client("step-0"), url="http://127.0.0.1:1")
 
+    def test_only_the_policy_of_a_job_can_update_it(self) -> None:
+        client = self.client("step-0")
+        policy, teacher = (self.enterContext(TinkerPolicy(client)) for _ in range(2))
+        with Job(SHORT, policy=policy, teacher=teacher, out=self.out) as job:
+            with self.assertRaisesRegex(ValueError, "made with policy= this"):
+                teacher.update(job, self.client("step-1"))
+            self.assertEqual(self.check_rows(job.batch(groups=1).rows()), {policy.version})
+
     def test_a_failed_training_function_leaves_the_weights_unknown(self) -> None:
         policy = self.policy()
         with Job(SHORT, policy=policy, out=self.out) as job:
