@@ -334,12 +334,20 @@ class Faults(WithServer):
 
         self.assertEqual(samples(got), samples(want))
 
+        # A service can tell the SDK to leave the retries to its caller.
+        self.server.client_config["sample_no_retries"] = True
+        client = self.enterContext(guard.service()).create_sampling_client(model_path=policy.version)
+        self.fail_with("on_result", [Fault(410)])
+        got = rows_of(self.play(self.enterContext(TinkerPolicy(client)), replace=True))
+        self.assertEqual(samples(got), samples(want))
+
     def test_a_final_refusal_stops_the_job_and_is_no_reward(self) -> None:
         policy = self.policy()
         for hook, fault, text in (
             ("on_submit", Fault(401, f"the key {guard.KEY} is not valid"), r"valid key.*the key \[key\] is not valid"),
             ("on_submit", Fault(402), "budget is spent"),
             ("on_result", Fault(404), "may have expired"),
+            ("on_submit", Fault(410), "session may have ended"),
             ("on_result", Fault(200, "the checkpoint has expired", "user"), "the checkpoint has expired"),
             # With a server of vLLM, these words end a rollout as too long, with a reward.
             ("on_submit", Fault(400, "more than the context length"), "more than the context length"),

@@ -20,6 +20,7 @@ _ADVICE = {
     402: "The budget is spent, and the SDK has waited for more as long as the service allows",
     403: "The key has no access to this model or checkpoint",
     404: "The checkpoint may have expired, or its session may have ended",
+    410: "The session may have ended, or the checkpoint may have expired",
 }
 
 
@@ -105,7 +106,9 @@ def failure(error: BaseException, client: tinker.SamplingClient) -> Failed:
     text = without_key(f"Tinker: {str(error) or type(error).__name__}", client)
     if isinstance(error, tinker.APIConnectionError) or status in (408, 409, 429) or status >= 500:
         return Failed(WAIT, text)
-    if status == 410 or isinstance(error, tinker.RequestFailedError) and error.category != "user":
+    # Status 410 for a result says that only this result is lost. For a new request it says that the session has ended.
+    is_lost = status == 410 and not isinstance(error, tinker.APIStatusError)
+    if is_lost or isinstance(error, tinker.RequestFailedError) and error.category != "user":
         return Failed(_REPEAT, text)
     # The job has checked each request, so none is at fault. To drop just those that are refused, such as the longest,
     # would bias the data. The advice comes first, because the job shortens the text.
