@@ -14,6 +14,10 @@ import (
 // makes the logprob of its most probable id less than half as large. A raw logprob changes only by rounding.
 const temperedBelow = 0.75
 
+// onlyMostProbable is a top-p that leaves one id. Top-k 1 would not do: SGLang takes it as greedy sampling, and then
+// gives raw logprobs at any temperature.
+const onlyMostProbable = 1e-6
+
 var errHiddenStop = errors.New("the service has ended a reply at a stop text that the ids of the reply do not have. " +
 	"If it removes stop texts, no reply with one can be trained on; otherwise set tokenizer to that of the base model")
 
@@ -23,7 +27,7 @@ func (p *probe) measureHostedMode(ctx context.Context) (rollout.LogprobMode, err
 	req := p.greedyRequest(1)
 	req.Prompt = rollout.NewTokens(p.model.chat().Encode("Random words:")...)
 	req.Sampling.Temperature = 1
-	req.Sampling.TopK = 1
+	req.Sampling.TopP = onlyMostProbable
 	at1, err := p.sendShort(ctx, req)
 	if err != nil {
 		return "", err

@@ -51,7 +51,9 @@ class SmallModel:
             tempered = log_softmax(raw / (temperature or 1))
             processed = _truncated(tempered, params.get("top_k", -1) if temperature else 1, params.get("top_p", 1))
             one = int(random.choice(self.vocabulary, p=np.exp(processed)))
-            yield one, {"raw": raw[one], "tempered": tempered[one], "processed": processed[one]}
+            # SGLang, whose logprobs are tempered, takes top-k 1 as greedy sampling and then ignores the temperature.
+            shown = raw if params.get("top_k") == 1 else tempered
+            yield one, {"raw": raw[one], "tempered": shown[one], "processed": processed[one]}
             new = [one]
 
     def _logits(self, ids: Sequence[int], cache: Cache) -> Array:
