@@ -27,6 +27,7 @@ class Questions:
         self.model = model
         self.tokenizer = AutoTokenizer.from_pretrained(model)
         self.prompt = self.tokenizer.encode("<|im_start|>user\nFind\nAda.pet<|im_end|>\n<|im_start|>assistant\n")
+        self.before_end = self.prompt + self.tokenizer.encode('"}}\n</tool_call>')  # the model ends its turn here
         self.trainer = self.new_trainer()
         self.first = self.sampler(self.trainer, "first")
 
@@ -40,9 +41,9 @@ class Questions:
         path = trainer.save_weights_for_sampler(name).result().path
         return self.service.create_sampling_client(model_path=path).result()
 
-    def reply(self, **how):
+    def reply(self, prompt=None, **how):
         how = tinker.SamplingParams(**{"max_tokens": MAX_TOKENS, "temperature": 0.0, "seed": 1} | how)
-        return self.first.sample(tinker.ModelInput.from_ints(self.prompt), 1, how).result().sequences[0]
+        return self.first.sample(tinker.ModelInput.from_ints(prompt or self.prompt), 1, how).result().sequences[0]
 
     def scores(self, sampler, tokens=()):
         """Returns the logprobs from the second token on. Tinker's list begins with None, which SkyRL leaves out."""
@@ -77,6 +78,11 @@ class Questions:
         yield "a stop id at the limit", (last.tokens, last.stop_reason)
         stopped = self.reply(stop=[self.tokenizer.decode(whole.tokens[1:3])])
         yield "a reply with a stop text", (stopped.tokens, stopped.stop_reason)
+        stopped = self.reply(self.before_end, stop=["<|im_end|>"])
+        yield "a stop text that is a special token", (stopped.tokens, stopped.stop_reason)
+        narrow = self.reply(stop=[], temperature=5.0, top_p=1e-6)
+        yield "a tiny top-p leaves the most probable token", narrow.tokens
+        yield "logprobs leave out top-p", np.array(narrow.logprobs)
         yield "the scores of a prompt", np.array(self.scores(self.first))
         warm = self.reply(stop=[], temperature=5.0)
         yield "the same seed gives the same reply", warm.tokens == self.reply(stop=[], temperature=5.0).tokens

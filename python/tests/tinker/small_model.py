@@ -30,9 +30,8 @@ class SmallModel:
         self.vocabulary: int = self._config["vocab_size"]
         self.window: int = self._config["max_position_embeddings"]
 
-    def text(self, ids: Sequence[int]) -> str:
-        """Decodes without special tokens, as vLLM does when it looks for stop texts."""
-        return str(self._tokenizer.decode(ids))
+    def text(self, ids: Sequence[int], *, skip_special: bool = False) -> str:
+        return str(self._tokenizer.decode(ids, skip_special_tokens=skip_special))
 
     def logprobs(self, ids: Sequence[int], bias: Array) -> Array:
         """Returns the logprobs of all ids after each of these."""

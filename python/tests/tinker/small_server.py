@@ -54,6 +54,7 @@ class SmallServer(ThreadingHTTPServer):
         a `Fault`.
     logprobs: raw, tempered or processed.
     hides_stop: Leaves out the token that has ended a reply.
+    skips_special: Looks for stop texts without the special tokens, as vLLM does by default. SkyRL's server sees them.
     states: The trainings that were saved, by their paths. `GET /steps` returns their `steps`.
     """
 
@@ -69,6 +70,7 @@ class SmallServer(ThreadingHTTPServer):
         self.on_result: Callable[[Json], object] = lambda _: None
         self.logprobs = "raw"
         self.hides_stop = False
+        self.skips_special = False
         # The SDK's pause for a spent budget is an hour by default.
         self.client_config: Json = {"billing_exception_max_pause_duration_sec": 0}
         self.record: list[Sampled] = []
@@ -206,7 +208,7 @@ class SmallServer(ThreadingHTTPServer):
         for one, kinds in itertools.islice(sampled, params["max_tokens"]):
             tokens.append(one)
             logprobs.append(kinds[self.logprobs])
-            if one in stops or any(text in self.model.text(tokens) for text in texts):
+            if one in stops or any(text in self.model.text(tokens, skip_special=self.skips_special) for text in texts):
                 end = -1 if self.hides_stop else None
                 return tokens[:end], logprobs[:end], proto.STOP_REASON_STOP
         return tokens, logprobs, proto.STOP_REASON_LENGTH

@@ -174,13 +174,16 @@ class Sampling(WithServer):
         self.assertEqual({tuple(one.params["stop"]) for one in self.replies()}, {("name", "<|im_end|>")})
         self.assertLess(max(len(one.tokens) for one in self.replies()), 40)
 
-        # This server does not see the text of a special token, so it samples on after the end of the turn.
-        self.server.record.clear()
-        run = self.play(policy, agent=agent | {"stop": ["never written"]}, replace=True)
-        self.assertTrue(all(END_OF_TURN in one.tokens[:-1] for one in self.replies()))
-        for row in rows_of(run):
-            reply = first_reply(row)
-            self.assertEqual(reply.index(END_OF_TURN), len(reply) - 1)
+        # A service that does not see the text of a special token samples on after the end of the turn.
+        for skips in (False, True):
+            self.server.skips_special = skips
+            self.server.record.clear()
+            run = self.play(policy, agent=agent | {"stop": ["never written"]}, replace=True)
+            sampled_on = {END_OF_TURN in one.tokens[:-1] for one in self.replies()}
+            self.assertEqual(sampled_on, {skips})
+            for row in rows_of(run):
+                reply = first_reply(row)
+                self.assertEqual(reply.index(END_OF_TURN), len(reply) - 1)
 
     def test_segments_continue_a_reply(self) -> None:
         manager = context.Segments(16, stop=['"'])
