@@ -25,6 +25,7 @@ MODEL = str(pathlib.Path(__file__).resolve().parents[3] / "policy/tinylm/model")
 END_OF_TURN = 2
 NOTES: Json = {"env": {"kind": "notes", "min_hops": 2}, "agent": {"max_steps": 3, "max_tokens": 24}}
 SHORT: Json = {**NOTES, "tasks": {"count": 2}, "agent": {"max_steps": 1, "max_tokens": 8}, "search": {"size": 2}}
+KEEPS_GROUPS = {"credit.drop_zero_spread": False}
 TREES: Json = {
     **NOTES,
     "tasks": {"count": 8},
@@ -136,7 +137,7 @@ class Sampling(WithServer):
             return self.client("step-1")
 
         batches = []
-        with Job(SHORT, policy=policy, out=self.out, max_staleness=1, set={"credit.drop_zero_spread": False}) as job:
+        with Job(SHORT, policy=policy, out=self.out, max_staleness=1, set=KEEPS_GROUPS) as job:
             waiting = threading.Thread(target=lambda: batches.append(job.batch(groups=1)))
             waiting.start()
             arrived.wait()
@@ -295,9 +296,16 @@ class Refusals(WithServer):
     def test_only_the_policy_of_a_job_can_update_it(self) -> None:
         client = self.client("step-0")
         policy, teacher = (self.enterContext(TinkerPolicy(client)) for _ in range(2))
-        with Job(SHORT, policy=policy, teacher=teacher, out=self.out) as job:
+        with Job(SHORT, policy=policy, teacher=teacher, out=self.out, set=KEEPS_GROUPS) as job:
             with self.assertRaisesRegex(ValueError, "made with policy= this"):
                 teacher.update(job, self.client("step-1"))
+            self.assertEqual(self.check_rows(job.batch(groups=1).rows()), {policy.version})
+
+    def test_a_folder_of_weights_is_refused_and_the_job_goes_on(self) -> None:
+        policy = self.policy()
+        with Job(SHORT, policy=policy, out=self.out, set=KEEPS_GROUPS) as job:
+            with self.assertRaisesRegex(JobError, "Call the method update"):
+                job.update_weights(MODEL, 1)
             self.assertEqual(self.check_rows(job.batch(groups=1).rows()), {policy.version})
 
     def test_a_failed_training_function_leaves_the_weights_unknown(self) -> None:
@@ -348,6 +356,7 @@ class Faults(WithServer):
         policy = self.policy()
         for hook, fault, text in (
             ("on_submit", Fault(401, f"the key {guard.KEY} is not valid"), r"valid key.*the key \[key\] is not valid"),
+            ("on_submit", Fault(403, "eyJhbGc.eyJzdWI.c2ln is revoked"), r"'\[key\] is revoked"),
             ("on_submit", Fault(402), "budget is spent"),
             ("on_result", Fault(404), "may have expired"),
             ("on_submit", Fault(410), "session may have ended"),

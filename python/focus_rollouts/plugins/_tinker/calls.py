@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import concurrent.futures
+import re
 
 import tinker
 
 from .._sampler import dialect
 from .._sampler.dialect import Json
 from .._sampler.requests import Failed, Request, Token
-from .checkpoints import without_key
 
 # SkyRL's server keeps seeds in 32 bits.
 _SEEDS = 2**31
 # What the job does after each status: it waits for the service, sends the request again, or stops.
 WAIT, _REPEAT, _STOP = 503, 500, 422
+# A service or a proxy may quote the credential in an error: an API key, or the JWT for which the SDK has exchanged it.
+_CREDENTIAL = re.compile(r"""(?:tml-|eyJ)[^\s'"]+""")
 _ADVICE = {
     401: "Set TINKER_API_KEY to a valid key",
     402: "The budget is spent, and the SDK has waited for more as long as the service allows",
@@ -95,7 +97,7 @@ def _scores(request: Request, response: tinker.SampleResponse) -> list[Token]:
     return tokens
 
 
-def failure(error: BaseException, client: tinker.SamplingClient) -> Failed:
+def failure(error: BaseException) -> Failed:
     """Returns what the job is told about an error of the SDK.
 
     The SDK itself waits for a full queue, and repeats a request after a lost connection, a lost result or the statuses
@@ -103,7 +105,7 @@ def failure(error: BaseException, client: tinker.SamplingClient) -> Failed:
     """
     # While it waits for a result, the SDK wraps a status in a ValueError.
     status = getattr(error, "status_code", 0) or getattr(error.__cause__, "status_code", 0)
-    text = without_key(f"Tinker: {str(error) or type(error).__name__}", client)
+    text = _CREDENTIAL.sub("[key]", f"Tinker: {str(error) or type(error).__name__}")
     if isinstance(error, tinker.APIConnectionError) or status in (408, 409, 429) or status >= 500:
         return Failed(WAIT, text)
     # Status 410 for a result says that only this result is lost. For a new request it says that the session has ended.

@@ -49,9 +49,3 @@ def tokenizer_of(client: tinker.SamplingClient) -> str:
         return model
     # The service has variants of a model, such as ORG/MODEL:peft:131072 and ORG/MODEL/VARIANT.
     return "/".join(model.partition(":")[0].split("/")[:2])
-
-
-def without_key(text: str, client: tinker.SamplingClient) -> str:
-    """Hides the client's API key, which a service or a proxy may quote in an error."""
-    key = client.holder._api_key
-    return text.replace(key, "[key]") if key else text

@@ -10,7 +10,7 @@ import tinker
 from .._sampler import dialect
 from .._sampler.dialect import Json
 from .._sampler.listener import Listener
-from .._sampler.requests import Failed, Request
+from .._sampler.requests import Failed, Refused, Request
 from . import calls
 from .checkpoints import Checkpoint
 
@@ -46,6 +46,8 @@ class Relay(Listener):
                 return {"data": [{"id": self.model, **about}]}
             case "GET /weight_info":
                 return {"weight_version": checkpoint.name}
+            case "POST /pause":  # `Job.update_weights` begins with it
+                raise Refused("Tinker loads no folder of weights. Call the method update of the TinkerPolicy")
         return None
 
     def drain(self) -> None:
@@ -72,7 +74,7 @@ class Relay(Listener):
         except CancelledError:
             raise Failed(calls.WAIT, "the TinkerPolicy is closed") from None
         except Exception as error:  # noqa: BLE001 (the SDK has no common class for its errors)
-            raise calls.failure(error, checkpoint.client) from None
+            raise calls.failure(error) from None
 
     def _result(self, call: Future[tinker.SampleResponse]) -> tinker.SampleResponse:
         with self._lock:
