@@ -99,6 +99,7 @@ def check_warnings(found: Findings, run: Run, notices: list[Json]) -> None:
     """Each warning has a code and comes once, also from a worker. Code that has broken gets one."""
     codes = [notice["code"] for notice in notices]
     found.need("warning without a code", all(codes), notices)
+    found.met["standstills"] += "standstill" in codes
     found.need("warning of a reward that counts", "env-reward-unused" not in codes, notices)
     found.need("warning of a form that is on its list", "value-converted" not in codes, notices)
     found.equal("repeated warnings", len({notice["text"] for notice in notices}), len(notices))

@@ -50,7 +50,8 @@ VALUES = {
     "start": ["no", "column", "own"],
     "teacher": ["no", "server", "hint"],
     "pictures": ["no", "yes"],
-    "outages": ["no", "yes"],
+    # With standstill, focus is suspended once, and repeats the rollouts that were under way.
+    "outages": ["no", "yes", "standstill"],
     "mix": ["no", "yes", "own_context"],
     "workers": ["no", "yes"],
     "mode": ["run", "train", "resume", "reuse"],

@@ -94,6 +94,7 @@ EVENTS = [
     "rollouts of open calls across an update",
     "rivals from Python",
     "scores of a manager",
+    "standstills",
     "steps that read the reasoning",
     "segments that end at a text",
     "sub-agents without steps",

@@ -74,6 +74,8 @@ class Server(ThreadingHTTPServer):
         self.record: list[Sampled] = []
         # It runs while a reply of a rollout is under way.
         self.during_reply: Callable[[], None] = lambda: None
+        # It runs before that, and no mode replaces it.
+        self.at_request: Callable[[], None] = lambda: None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, *_: object) -> None:
@@ -114,6 +116,7 @@ class Server(ThreadingHTTPServer):
             reply = tokens.encode(attempt + tokens.END)  # the probe wants to see replies that differ
         choice = until_stop(reply, options)
         if of_rollout:
+            self.at_request()
             self.allow_abort(request, choice, seed)
         ids = choice["token_ids"]
         hashes = tokens.hashes(ids, before=before[-1])

@@ -7,6 +7,7 @@ import itertools
 import json
 import os
 import random
+import signal
 import socket
 import subprocess
 import tempfile
@@ -33,6 +34,7 @@ from server import TEACHER_WEIGHTS, Json, Sampled, Server
 FOCUS = os.path.abspath(os.environ["FOCUS"])
 HUNG_AFTER = 600  # seconds
 LONGEST_DELAY = 0.02  # seconds
+STANDSTILL = 1.3  # seconds; focus takes a gap of more than one second for a standstill
 ONE_AT_A_TIME = "--set=run.concurrency=1"
 
 
@@ -61,6 +63,21 @@ def working_for(address: str, *flags: str) -> Iterator[None]:
             process.wait()
 
 
+def signal_children(number: int) -> None:
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+            parent = int(Path("/proc", pid, "stat").read_bytes().rpartition(b")")[2].split()[1])
+            if parent == os.getpid():
+                os.kill(int(pid), number)
+
+
+def stand_still() -> None:
+    """Suspends the job and its worker, as a scheduler does. This process has no other children."""
+    signal_children(signal.SIGSTOP)
+    time.sleep(STANDSTILL)
+    signal_children(signal.SIGCONT)
+
+
 class Trial(ExitStack):
     """A job with its mock servers. Until it is closed, this process works in its folder, and writes errors to stderr.txt."""
 
@@ -72,6 +89,9 @@ class Trial(ExitStack):
         self.policy = self.enter_context(Server(features))
         teacher = self.enter_context(Server(features, TEACHER_WEIGHTS))
         self.job = jobs.write(features, seed, folder, self.policy.url, teacher.url)
+        if features["outages"] == "standstill":
+            requests = itertools.count()
+            self.policy.at_request = lambda: stand_still() if next(requests) == seed % 24 else None
         self.enter_context(chdir(folder))
         saved = os.dup(2)
         self.callback(os.close, saved)
