@@ -78,7 +78,7 @@ func TestTheLimitCoversImagesAndLargeValues(t *testing.T) {
 		"the limit is added": {0, func(dir string) { require.Empty(t, lists(dir)) }},
 		"with wrong lists": {limit, func(dir string) {
 			for _, path := range lists(dir) {
-				require.NoError(t, os.WriteFile(path, []byte(`{"hashes": [], "check": "0"}`), 0o600))
+				require.NoError(t, os.WriteFile(path, []byte(`{"names": [], "check": "0"}`), 0o600))
 			}
 		}},
 	} {
@@ -165,19 +165,43 @@ func TestAnEndlessRunResumesWithoutReadingRows(t *testing.T) {
 	require.False(t, must(t, w.VerifyNewest).OK())
 }
 
-// The nodes say which tasks a resumed run leaves out, so damage in them could cost a task or repeat one.
-func TestAResumeChecksTheNodesAndLeavesTheSamplesToVerify(t *testing.T) {
-	cfg := config(t, t.TempDir())
-	write(t, cfg, simple("a"))
-	flipByte(t, filepath.Join(cfg.Dir, nameShard(tableSamples, 0)))
-	w, err := Resume(cfg)
-	require.NoError(t, err)
-	require.Equal(t, map[rollout.TreeID]bool{simple("a").ID: true}, w.Trees())
-	require.NoError(t, w.Close())
-	require.Contains(t, must(t, w.Verify).Problems[0].Detail, "SHA-256")
-	flipByte(t, filepath.Join(cfg.Dir, nameShard(tableNodes, 0)))
-	_, err = Resume(cfg)
-	require.ErrorIs(t, err, ErrDamaged)
+// The trees say which tasks a resumed run leaves out, so a wrong list could cost a task or repeat one.
+func TestAResumeReadsNodesOnlyInPlaceOfABadList(t *testing.T) {
+	want := map[rollout.TreeID]bool{simple("a").ID: true, simple("b").ID: true}
+	read := func(path string) []byte { return must(t, func() ([]byte, error) { return os.ReadFile(path) }) }
+	for name, spoil := range map[string]func(first, second string) error{
+		"whole":         nil,
+		"missing":       func(first, _ string) error { return os.Remove(first) },
+		"of other rows": func(first, second string) error { return os.WriteFile(first, read(second), 0o600) },
+		"with another tree": func(first, _ string) error {
+			return os.WriteFile(first, bytes.Replace(read(first), []byte(simple("a").ID), []byte("x"), 1), 0o600)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := config(t, t.TempDir())
+			cfg.ShardBytes = 1
+			write(t, cfg, simple("a"), simple("b"))
+			if spoil != nil {
+				require.NoError(t, spoil(notesFile(cfg.Dir, treesDir, 0), notesFile(cfg.Dir, treesDir, 1)))
+			}
+			flipByte(t, filepath.Join(cfg.Dir, nameShard(tableSamples, 0)))
+			w, err := Resume(cfg)
+			require.NoError(t, err)
+			require.Equal(t, want, w.Trees())
+			require.NoError(t, w.Close())
+			require.Contains(t, must(t, w.Verify).Problems[0].Detail, "SHA-256")
+
+			flipByte(t, filepath.Join(cfg.Dir, nameShard(tableNodes, 0)))
+			w, err = Resume(cfg)
+			if spoil != nil {
+				require.ErrorIs(t, err, ErrDamaged)
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, want, w.Trees())
+			require.NoError(t, w.Close())
+		})
+	}
 }
 
 func TestAnEndlessRunGoesOnWithoutDeletedShards(t *testing.T) {

@@ -1,33 +1,16 @@
 package dataset
 
 import (
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 
 	"focus/internal/picture"
 )
-
-// fileList is a file in the folder uses/: the pictures and large values that the rows of one pair name. A run with
-// [Config].MaxBytes keeps these lists, so that a resumed writer knows which files it may delete without reading rows.
-type fileList struct {
-	Hashes []string `json:"hashes"`
-	// Check covers the hashes and the content of the pair. A wrong list would cost kept rows their images.
-	Check string `json:"check"`
-}
-
-func listOfFiles(p Pair, hashes []string) fileList {
-	return fileList{hashes, fmt.Sprintf("%x", sha256.Sum256([]byte(p.ID()+strings.Join(hashes, " "))))}
-}
 
 // trackFiles prepares the stores of a run with a limit for deleting files.
 func (w *Writer) trackFiles() error {
@@ -65,18 +48,7 @@ func (w *Writer) sealFiles(p Pair) error {
 	if len(w.storedBytes()) == 0 {
 		return nil
 	}
-	return w.writeFileList(p, hashes)
-}
-
-func (w *Writer) writeFileList(p Pair, hashes []string) error {
-	text, err := json.Marshal(listOfFiles(p, hashes))
-	if err != nil {
-		return err
-	}
-	if err := w.cfg.FS.MkdirAll(filepath.Join(w.cfg.Dir, usesDir)); err != nil {
-		return fmt.Errorf("make directory %s: %w", usesDir, err)
-	}
-	return replaceFile(w.cfg.FS, notesFile(w.cfg.Dir, usesDir, p.Number), text)
+	return writeList(w.cfg, usesDir, p, hashes)
 }
 
 // recallFiles tells the stores which files a pair of an earlier process names. Call it for newer pairs first. It
@@ -85,29 +57,20 @@ func (w *Writer) recallFiles(p Pair) (bytes int64, err error) {
 	if !w.inherited[p.Number] {
 		return 0, nil
 	}
-	hashes, ok := w.readFileList(p)
+	hashes, ok := readList(w.cfg.Dir, usesDir, p)
 	if !ok {
 		// The pair was written without a limit or by an older release, or its list is damaged.
 		hashes, err = w.filesInRows(p)
 		if err != nil {
 			return 0, fmt.Errorf("find the images of old shards: %w", err)
 		}
-		_ = w.writeFileList(p, hashes) // it only saves the next process this work, and the disk may be full just now
+		_ = writeList(w.cfg, usesDir, p, hashes) // it only saves the next process this work, and the disk may be full just now
 	}
 	delete(w.inherited, p.Number)
 	for _, store := range w.stores() {
 		bytes += store.UsedIn(p.Number, hashes)
 	}
 	return bytes, nil
-}
-
-func (w *Writer) readFileList(p Pair) (hashes []string, ok bool) {
-	var stored fileList
-	text, err := os.ReadFile(notesFile(w.cfg.Dir, usesDir, p.Number))
-	if err != nil || json.Unmarshal(text, &stored) != nil {
-		return nil, false
-	}
-	return stored.Hashes, stored.Check == listOfFiles(p, stored.Hashes).Check
 }
 
 // filesInRows reads a pair, and returns the hashes of the files that it names.

@@ -18,11 +18,13 @@ const (
 	// secondsDir has the measured times of rollouts, from [Rows].Seconds. They are kept out of the rows, where they
 	// would make equal runs differ.
 	secondsDir = "seconds"
-	// usesDir has a [fileList] for each pair.
+	// usesDir has a [pairList] of the pictures and large values that the rows name, in a run with [Config].MaxBytes.
 	usesDir = "uses"
+	// treesDir has a [pairList] of the trees, unless the run has [Config].ForgetTrees.
+	treesDir = "trees"
 )
 
-var notesDirs = [...]string{unplayedDir, secondsDir, usesDir}
+var notesDirs = [...]string{unplayedDir, secondsDir, usesDir, treesDir}
 
 // secondsOfTrees has [Rows].Seconds of each tree.
 type secondsOfTrees map[rollout.TreeID]map[int32]rollout.Seconds

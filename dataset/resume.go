@@ -48,9 +48,9 @@ func Create(cfg Config) (*Writer, error) {
 // Resume continues a run that was stopped or whose process died. It deletes the files that are
 // not in the manifest, so their rows must be written again.
 //
-// It returns [ErrDamaged] if a shard is missing or has the wrong size, or if a shard of nodes, which says
-// what the run has, is wrong in any way. [Verify] checks the rest. With [Config].ForgetTrees it reads no
-// rows, and goes on without shards that are missing.
+// It returns [ErrDamaged] if a shard is missing or has the wrong size. It reads only the nodes
+// of shards that lack their list of trees, and [Verify] checks the rest. With [Config].ForgetTrees it reads
+// no rows, and goes on without shards that are missing.
 func Resume(cfg Config) (*Writer, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("resume run: %w", err)
@@ -73,9 +73,12 @@ func Resume(cfg Config) (*Writer, error) {
 	trees := map[rollout.TreeID]bool{}
 	if cfg.ForgetTrees {
 		// Whoever deletes all old shards may delete their folder too.
-		err = errors.Join(checkNewestShard(cfg, m), cfg.FS.MkdirAll(filepath.Join(cfg.Dir, shardsDir)))
+		err = cfg.FS.MkdirAll(filepath.Join(cfg.Dir, shardsDir))
 	} else {
 		trees, err = committedTrees(cfg, m)
+	}
+	if err == nil {
+		err = checkNewestShard(cfg, m)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("resume run: %w", err)
@@ -88,7 +91,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 	w := &Writer{
 		cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, receipts: map[string]receipt{},
 		pictures: cmp.Or(cfg.Pictures, picture.NewStore(cfg.Dir)), columns: picture.NewColumnStore(cfg.Dir), warnings: notice.To(cfg.Notice),
-		pairBytes: map[int]int64{}, inherited: map[int]bool{}, openFiles: map[string]bool{},
+		pairBytes: map[int]int64{}, inherited: map[int]bool{}, openFiles: map[string]bool{}, openTrees: map[string]bool{},
 	}
 	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.sweep(); err != nil {

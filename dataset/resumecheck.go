@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,29 +15,52 @@ import (
 	"focus/rollout"
 )
 
-// committedTrees returns the trees that the run has. They decide which tasks are played again, so the shards of nodes
-// are read and checked. Of the other shards only the size is checked: no new row depends on their content.
+// sealTrees writes the list of the trees of the pair that has just been closed.
+func (w *Writer) sealTrees(p Pair) error {
+	trees := slices.Sorted(maps.Keys(w.openTrees))
+	clear(w.openTrees)
+	if w.cfg.ForgetTrees {
+		return nil
+	}
+	return writeList(w.cfg, treesDir, p, trees)
+}
+
+// committedTrees returns the trees that the run has, which decide which tasks are played again. Of most shards it checks
+// only the size, because no new row depends on their content.
 func committedTrees(cfg Config, m Manifest) (map[rollout.TreeID]bool, error) {
-	run := &Run{Dir: cfg.Dir, Manifest: m, mem: cfg.mem}
-	for _, s := range run.shards(tableSamples) {
+	for _, s := range m.Shards {
 		if err := checkSize(cfg.Dir, s); err != nil {
 			return nil, err
 		}
 	}
-	var other error
-	run.seen = func(s Shard, md Metadata, format int) {
-		if err := cfg.checkSameJob(s, md, format); err != nil {
-			other = err
-		}
-	}
 	trees := map[rollout.TreeID]bool{}
-	for n, err := range run.Nodes() {
+	for _, p := range m.Pairs() {
+		names, err := treesOf(cfg, m, p)
 		if err != nil {
 			return nil, err
 		}
-		trees[n.Tree] = true
+		for _, name := range names {
+			trees[rollout.TreeID(name)] = true
+		}
 	}
-	return trees, other
+	return trees, nil
+}
+
+// treesOf returns the trees of a pair. It reads the nodes if an older release has written them, or if their list is damaged.
+func treesOf(cfg Config, m Manifest, p Pair) ([]string, error) {
+	if p.Nodes == nil {
+		return nil, nil
+	}
+	if names, ok := readList(cfg.Dir, treesDir, p); ok {
+		return names, nil
+	}
+	run := &Run{Dir: cfg.Dir, Manifest: m, mem: cfg.mem}
+	found := map[string]bool{}
+	_, err := scanShard(run, tableNodes, *p.Nodes, readNode, func(_ int, n *Node) error {
+		found[string(n.Tree)] = true
+		return nil
+	})
+	return slices.Collect(maps.Keys(found)), err
 }
 
 func checkSize(dir string, s Shard) error {
@@ -61,7 +85,7 @@ func (c Config) checkSameJob(s Shard, md Metadata, format int) error {
 	return nil
 }
 
-// checkNewestShard refuses an endless run of another job. All shards of a run have the same metadata, so the newest one
+// checkNewestShard refuses the run of another job. All shards of a run have the same metadata, so the newest one
 // that is whole answers for all. Missing and damaged ones are left to [Verify], because no new row depends on them.
 func checkNewestShard(cfg Config, m Manifest) error {
 	run := &Run{Dir: cfg.Dir, Manifest: m, mem: cfg.mem}

@@ -121,6 +121,8 @@ type Writer struct {
 	keptBytes int64
 	// inherited has the pairs of earlier processes whose files the stores do not know yet.
 	inherited map[int]bool
+	// openTrees has the trees of the open shards.
+	openTrees map[string]bool
 	// openFiles has the hashes of the files that the open shards name, and openFileBytes is their size.
 	openFiles     map[string]bool
 	openFileBytes int64
@@ -159,6 +161,7 @@ func (w *Writer) Write(r Rows) error {
 	}
 	for _, n := range r.Nodes {
 		w.trees[n.Tree] = true
+		w.openTrees[string(n.Tree)] = true
 	}
 	maps.Copy(w.unplayed, r.unplayed)
 	if len(r.Seconds) > 0 && len(r.Nodes) > 0 {
@@ -273,7 +276,8 @@ func (w *Writer) seal() error {
 		w.receipts[s.shard.Name] = s.receipt
 		w.sealedBytes += s.shard.Bytes
 	}
-	if err := w.sealFiles(Manifest{Shards: shards}.Pairs()[0]); err != nil {
+	pair := Manifest{Shards: shards}.Pairs()[0]
+	if err := errors.Join(w.sealFiles(pair), w.sealTrees(pair)); err != nil {
 		return err
 	}
 	dir := filepath.Join(w.cfg.Dir, shardsDir)

@@ -97,7 +97,7 @@ func deleteEvaluation(folder string) error {
 	}
 	claims, _ := fs.Glob(os.DirFS(folder), claimPrefix+"*") // only a malformed pattern fails
 	ofSources, err := fs.Glob(os.DirFS(folder), SessionsName+"/[0-9]*")
-	for _, name := range slices.Concat(ofSources, claims, []string{SessionsName, "shards", "unplayed", "seconds", RepliesName, picture.Folder, picture.ColumnFolder, "."}) {
+	for _, name := range slices.Concat(ofSources, claims, []string{SessionsName, "shards", "unplayed", "seconds", "trees", RepliesName, picture.Folder, picture.ColumnFolder, "."}) {
 		path := filepath.Join(folder, name)
 		if entries, unread := os.ReadDir(path); unread == nil && len(entries) == 0 {
 			err = errors.Join(err, os.Remove(path))

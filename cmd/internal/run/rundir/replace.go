@@ -16,7 +16,7 @@ import (
 // missing files, and run.json last, so that a run that is partly deleted can still be replaced. The
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
-	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json", "seconds/??????.json", "uses/??????.json",
+	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json", "seconds/??????.json", "trees/??????.json", "uses/??????.json",
 	RepliesName + "/??????.log", metricsName, printedName, warningsName, SkippedName, pictureSumsName, TrainingName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*",
 	picture.Folder + "/" + strings.Repeat("[0-9a-f]", 64), picture.ColumnFolder + "/" + strings.Repeat("[0-9a-f]", 64), RunName,
 }
