@@ -135,7 +135,8 @@ func (w *workspace) ask(ctx context.Context, run func() (answer, error), questio
 			p.answer, err = w.withDownloads(ctx, run)
 			return err
 		})
-		if err = cmp.Or(err, w.log.Check()); err != nil {
+		err = cmp.Or(err, w.log.Check())
+		if err != nil {
 			return answer{}, err
 		}
 		// A new id makes all answers that were logged after an earlier run of this command unreachable.

@@ -173,7 +173,9 @@ func TestAReloadBringsBackAnAdapter(t *testing.T) {
 		f := newFarm(t, build{labels: true}, "a")
 		f.with("a", func(m *machine) { m.adapter = "mine" })
 		cfg := Defaults()
-		cfg.URL, cfg.Model, cfg.TrustWeights = "http://a", "mine", true
+		cfg.URL = "http://a"
+		cfg.Model = "mine"
+		cfg.TrustWeights = true
 		p, err := newOver(f, cfg, scripted.NewChat())
 		require.NoError(t, err)
 		defer func() { require.NoError(t, p.Close()) }()

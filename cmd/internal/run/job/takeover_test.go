@@ -60,7 +60,8 @@ func TestAnOlderProcessCannotDamageTheRun(t *testing.T) {
 	for n := int64(1); ; n++ {
 		dir := filepath.Join(t.TempDir(), "run")
 		older, newer := open(t, guess, job), open(t, guess, job, "seed=6")
-		standing, goOn, ended := make(chan struct{}), make(chan struct{}), make(chan error)
+		standing, goOn := make(chan struct{}), make(chan struct{})
+		ended := make(chan error)
 		var changes atomic.Int64
 		older.store.disk = hookedDisk{older, func() error {
 			if changes.Add(1) == n {

@@ -15,7 +15,8 @@ import (
 
 func TestAnOlderTrainingStopsBeforeItChangesAnything(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, dir, m := t.Context(), t.TempDir(), newModel()
+		ctx, dir := t.Context(), t.TempDir()
+		m := newModel()
 		var guards []func() error
 		m.more = func(can *policy.Abilities) {
 			can.GuardUpdates = func(check func() error) { guards = append(guards, check) }
