@@ -367,8 +367,9 @@ class Faults(WithServer):
             with self.subTest(text):
                 self.fail_with("on_submit", [])
                 self.fail_with(hook, [fault] * 100)
-                with self.assertRaisesRegex(JobError, text):
+                with self.assertRaisesRegex(JobError, text), self.assertLogs("tinker", "ERROR") as log:
                     self.play(policy, replace=True)
+                self.assertNotIn(guard.KEY, str(log.output))
                 with self.assertRaisesRegex(RunError, "has no samples"):
                     rows_of(Run(self.out))
                 for file in filter(pathlib.Path.is_file, self.out.rglob("*")):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import logging
 import re
 
 import tinker
@@ -115,3 +116,13 @@ def failure(error: BaseException) -> Failed:
     # The job has checked each request, so none is at fault. To drop just those that are refused, such as the longest,
     # would bias the data. The advice comes first, because the job shortens the text.
     return Failed(_STOP, f"{_ADVICE[status]}. {text}" if status in _ADVICE else text)
+
+
+def hide_keys_in_log() -> None:
+    """Hides credentials in the line that the SDK logs for each refused request."""
+    logging.getLogger("tinker.lib.retry_handler").addFilter(_hide_keys)
+
+
+def _hide_keys(record: logging.LogRecord) -> bool:
+    record.msg, record.args = _CREDENTIAL.sub("[key]", record.getMessage()), ()
+    return True

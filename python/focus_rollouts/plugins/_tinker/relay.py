@@ -32,6 +32,7 @@ class Relay(Listener):
         self.read = self.sampled = 0
         self._lock = threading.Lock()  # guards the counts and the open calls
         self._open: set[Future[tinker.SampleResponse]] = set()
+        calls.hide_keys_in_log()
         super().__init__()
 
     def answer(self, route: str, body: Json) -> Json | str | None:
