@@ -47,6 +47,7 @@ def main(args: argparse.Namespace) -> None:
             reward, staleness = batch.metrics["reward/mean"], batch.metrics["staleness/max"]
             print(f"step {step}  reward {reward:.2f}  staleness {staleness:.0f}", flush=True)
         evaluate(job, step, args.eval_tasks)
+        job.pause()  # waits for the replies of rollouts that have run ahead, so that the summary has their tokens
         print(f"{policy.summary()}\nweights: {policy.version}")
 
 
@@ -60,8 +61,7 @@ def trainer_of(service: tinker.ServiceClient, weights: str | None, args: argpars
 
 
 def evaluate(job: Job, step: int, tasks: int) -> None:
-    solved = job.evaluate(count=tasks, rollouts=1)["success"]["value"]
-    print(f"step {step}  held out {solved:.2f}", flush=True)
+    print(f"step {step}  held out {job.evaluate(count=tasks, rollouts=1)['success']['value']:.2f}", flush=True)
 
 
 def write(file: pathlib.Path, text: str) -> None:

@@ -121,6 +121,7 @@ class TinkerPolicy(ServedPolicy):
         """The tokens that the service has read and sampled for this object, and those of `data`, for a logger.
 
         They include evaluations, scores, and about 400 tokens with which each job tests the service at its start.
+        A request counts when its reply has come. `job.pause()` waits for the open ones.
         """
         return {"tokens/read": self._relay.read, "tokens/sampled": self._relay.sampled, "tokens/trained": self._trained}
 

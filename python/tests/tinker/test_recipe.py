@@ -63,6 +63,14 @@ class RecipeTest(unittest.TestCase):
         self.assertEqual(len(set(tasks)), STEPS * GROUPS)
         self.assertIn("fold", {row["kind"] for rows in batches for row in rows})
 
+    def test_the_printed_tokens_include_the_rollouts_that_have_run_ahead(self):
+        # So many groups may run ahead, one after another, that some are still open after the last evaluation.
+        flags = ["--steps", "1", "--groups", "1", "--staleness", "50", "--set", "run.concurrency=4"]
+        printed = self.train("never", *flags, "--set", "agent.max_steps=1", "--set", "credit.drop_zero_spread=false")
+        read = sum(len(one.prompt) for one in self.server.record)
+        sampled = sum(len(one.tokens) for one in self.server.record)
+        self.assertIn(f"\n{read} tokens read, {sampled} sampled", printed)
+
     def test_a_batch_without_a_gradient_moves_no_weights(self):
         (self.folder / "score.py").write_text("def score(response):\n    return 1\n")
         printed = self.train("never", "--steps", "1", "--staleness", "0", "--set", "reward=score.py")
