@@ -56,7 +56,7 @@ class TinkerPolicy(ServedPolicy):
         self._trained = 0
         _across.allow_many_connections()  # Each open request has a connection from the job and one to the service.
         self._relay = Relay(first, window or checkpoints.window_of(first.client))
-        self._variable = f"FOCUS_SAMPLER_{self._relay.port}_KEY"
+        self._variable = f"FOCUS_TINKER_{self._relay.port}_KEY"
         os.environ[self._variable] = self._relay.key
 
     def __enter__(self) -> Self:
