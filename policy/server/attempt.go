@@ -87,7 +87,8 @@ func (a *attempter) attempt(ctx context.Context, k *rank, req *dialect.Request, 
 	k.countReply(req, part)
 	if w.training == nil {
 		err = a.versioner.nameSpans(ctx, r, w, &part)
-		if err == nil && a.teacher.isEnabled() {
+		// A hosted reply names its checkpoint, so no paid request needs to check the weights.
+		if err == nil && a.teacher.isEnabled() && !s.hosted() {
 			err = a.teacher.verifyWeights(ctx, k)
 		}
 		return part, err

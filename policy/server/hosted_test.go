@@ -13,6 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/policy/scripted"
+	"focus/rollout"
 )
 
 // slowRelay answers as the plug-in for Tinker does, after a wait in the service's queue. It cannot score.
@@ -63,4 +64,25 @@ func TestTheProbeWaitsForAHostedQueueAndAsksNothingTwice(t *testing.T) {
 		return relay.asked
 	}
 	require.Equal(t, asked(time.Second), asked(time.Hour))
+}
+
+func TestAHostedTeacherWaitsForItsQueueAndAsksOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		relay := &slowRelay{}
+		cfg := Defaults()
+		cfg.URL = "http://relay"
+		cfg.GenerateTimeout = 0
+		p, err := newOver(relay, cfg, scripted.NewChat())
+		require.NoError(t, err)
+		defer func() { require.NoError(t, p.Close()) }()
+		require.NoError(t, p.Probe(t.Context()))
+		p.Abilities().FixWeights()
+		relay.wait = 10 * time.Minute
+		relay.asked = 0
+		sp := sampling(1)
+		sp.StopIDs = []rollout.TokenID{70}
+		_, err = p.Generate(t.Context(), prompt(1, 2), sp)
+		require.NoError(t, err)
+		require.Equal(t, 1, relay.asked)
+	})
 }

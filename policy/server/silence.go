@@ -29,7 +29,8 @@ type silenceTimer struct {
 // checkSilence ejects a teacher's replica that takes requests and answers none. Nothing else would notice that in
 // time: the health check can pass when only the engine hangs, and the time limits of a request add up to ten hours.
 func (t *teacher) checkSilence(ctx context.Context, r *replica, s *silenceTimer) {
-	if !t.isEnabled() {
+	// A hosted queue can hold all requests for minutes, and a request that is sent again is paid again.
+	if !t.isEnabled() || r.probeResult.Load().hosted() {
 		return
 	}
 	open := t.fleet.openRequests(r)
