@@ -126,6 +126,12 @@ class WorkersTest(unittest.TestCase):
                 subprocess.run([sys.executable, "-c", TRAINER + ending, self.address, self.dir / "run"], check=True)
                 self.assertEqual(worker.wait(), 0)
 
+    def test_a_trainer_that_has_died_after_its_last_step_ends_its_workers(self):
+        worker = self.worker("--wait=30s")
+        for ending in FAILURES["an exit with a code"], "with start(): pass":
+            subprocess.run([sys.executable, "-c", TRAINER + ending, self.address, self.dir / "run"], check=False)
+        self.assertEqual(worker.wait(), 0)
+
     def test_a_signal_is_no_success(self):
         command = [_program.find(None), "job", runs.REPOSITORY / "examples/train/job.yaml", "--out", self.dir / "run"]
         with subprocess.Popen(command, stdout=subprocess.PIPE) as process:

@@ -23,6 +23,8 @@ const (
 	defaultLease = 20 * time.Second
 	// shutdownTimeout is how long either side waits for the other at the end.
 	shutdownTimeout = 5 * time.Second
+	// reconnectTime is the time in which a worker that waits finds a queue that has come back.
+	reconnectTime = 3 * time.Second
 	// electionTimeout is how long an owner waits at its start for a NATS cluster that has lost a leader.
 	electionTimeout = 2 * time.Minute
 	exposedWarning  = "the queue is used across machines without TLS: whoever can read the network gets its token, and can run code on the workers; see `focus help operation`"
@@ -71,6 +73,8 @@ type Owner struct {
 	verdicts map[string]*rowVerdict
 	// opened says that a worker has opened the job.
 	opened bool
+	// hadTask says that the owner has offered a task.
+	hadTask bool
 	// relayed has the lines of the workers that were shown.
 	relayed map[string]bool
 }
@@ -182,9 +186,13 @@ func (o *Owner) Close(complete bool) error {
 	if o.job.Claim.Check() != nil {
 		return o.disconnect() // the queue and the workers belong to the owner that has taken over
 	}
+	dismisses := complete && (o.cfg.Returns == nil || !o.cfg.Returns())
+	if dismisses {
+		o.awaitReconnects()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
-	if complete && (o.cfg.Returns == nil || !o.cfg.Returns()) {
+	if dismisses {
 		signalEnd.Send(o.queue)
 		if o.cfg.URL != "" && o.play != nil {
 			o.queue.MarkEnded(ctx, o.play.welcome.Run)
@@ -192,6 +200,16 @@ func (o *Owner) Close(complete bool) error {
 	}
 	o.queue.Delete(ctx)
 	return o.disconnect()
+}
+
+// awaitReconnects keeps the owner's own queue open for a moment if there was nothing to do. A trainer that has died after
+// its last checkpoint ends at once, and its workers would miss the end and wait in vain.
+func (o *Owner) awaitReconnects() {
+	var hadTask bool
+	o.change(func() { hadTask = o.hadTask })
+	if o.cfg.Listen != "" && !hadTask {
+		sleep(context.Background(), reconnectTime, nil)
+	}
 }
 
 func (o *Owner) disconnect() error {

@@ -226,6 +226,7 @@ func (p *ownerRun) offerAll(ctx context.Context) {
 		streamed := p.Streamed != nil && p.Streamed(task)
 		p.change(func() {
 			p.add(task)
+			p.hadTask = true
 			p.tasks[task.Key()].neverScored = broken
 			p.tasks[task.Key()].streamed = streamed
 		})
