@@ -70,7 +70,6 @@ def slurm_training(t: Trial, node: Host) -> None:
         EXAMPLES / "coordinator.sbatch",
         f"--out={node.home}/train",
         f"--steps={steps}",
-        "--set=tasks.epochs=10",
         FOCUS_QUEUE_TOKEN=t.token,
         PYTHONPATH=str(EXAMPLES.parents[1] / "python"),
         SBATCH_OUTPUT=f"{node.home}/{log.name}",

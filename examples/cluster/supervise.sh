@@ -5,6 +5,7 @@ port=$1
 shift
 tries=${SUPERVISE_TRIES:-20}
 pause=${SUPERVISE_PAUSE:-10}
+steady=${SUPERVISE_STEADY:-600} # after a life of so many seconds, the tries count anew
 
 healthy() { curl --silent --fail --noproxy '*' --max-time 10 --output /dev/null "http://127.0.0.1:$port/healthz"; }
 
@@ -23,11 +24,14 @@ probe() {
 trap 'exit 143' TERM
 
 for ((try = 1; ; try++)); do
+	began=$SECONDS
 	probe &
 	"$@"
 	code=$?
 	{ kill -KILL $! && wait $!; } 2>/dev/null # a shell that has just begun can miss SIGTERM
+	if ((SECONDS - began >= steady)); then try=1; fi
 	if ((code == 0 || try == tries)); then exit $code; fi
 	echo "supervise.sh: try $try of $tries has ended with code $code" >&2
-	sleep "$pause"
+	# The pauses grow, so that the tries outlast servers that load their model for long.
+	for ((i = 0; i < try; i++)); do sleep "$pause"; done
 done

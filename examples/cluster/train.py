@@ -55,7 +55,8 @@ def save_checkpoint(step: int, state: object) -> None:
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
 saved: dict[str, Any] = json.loads(latest.read_text()) if latest.exists() else {"step": 0, "state": None}
-with Job(HERE / "job.yaml", out=options.out, listen=options.listen, set=options.set, state=saved["state"]) as job:
+settings = ["tasks.epochs=1000", *options.set]
+with Job(HERE / "job.yaml", out=options.out, listen=options.listen, set=settings, state=saved["state"]) as job:
     # This is needed without a checkpoint too: the servers may have the weights of a step that was not saved.
     job.update_weights(weights_of(saved["step"]), version=saved["step"])
     for step in range(saved["step"] + 1, options.steps + 1):

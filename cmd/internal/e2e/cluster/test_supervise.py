@@ -10,13 +10,14 @@ SUPERVISE = pathlib.Path(__file__).resolve().parents[4] / "examples/cluster/supe
 
 
 class SuperviseTest(unittest.TestCase):
-    def supervise(self, command, curl="true"):
+    def supervise(self, command, curl="true", steady="600"):
         """Returns the exit code, and the lines that the command and scontrol have written."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name, text in {"curl": curl, "scontrol": 'echo "$@" >>log'}.items():
             (folder / name).write_text(f"#!/bin/sh\n{text}\n")
             (folder / name).chmod(0o755)
         variables = {"SUPERVISE_TRIES": "3", "SUPERVISE_PAUSE": "0.01", "SLURM_JOB_ID": "7"}
+        variables["SUPERVISE_STEADY"] = steady
         variables["PATH"] = f"{folder}:{os.environ['PATH']}"
         code = subprocess.call([SUPERVISE, "1", "sh", "-c", command], cwd=folder, env=variables, timeout=300)
         return code, (folder / "log").read_text().splitlines()
@@ -26,6 +27,9 @@ class SuperviseTest(unittest.TestCase):
 
     def test_the_tries_end(self):
         self.assertEqual(self.supervise("echo try >>log; exit 3"), (3, ["try"] * 3))
+
+    def test_a_long_life_uses_up_no_try(self):
+        self.assertEqual(self.supervise("echo try >>log; test $(wc -l <log) = 5", steady="0"), (0, ["try"] * 5))
 
     def test_a_cancelled_job_is_not_started_again(self):
         self.assertEqual(self.supervise("echo try >>log; kill $PPID; exit 130"), (143, ["try"]))
