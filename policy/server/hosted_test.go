@@ -26,9 +26,9 @@ func (s *slowRelay) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	switch r.URL.Path {
 	case "/v1/models":
-		fmt.Fprint(w, `{"data": [{"id": "model", "owned_by": "focus-tinker", "max_model_len": 4096}]}`)
+		_, _ = fmt.Fprint(w, `{"data": [{"id": "model", "owned_by": "focus-tinker", "max_model_len": 4096}]}`)
 	case "/weight_info":
-		fmt.Fprint(w, `{"weight_version": "tinker://run/sampler_weights/step-0"}`)
+		_, _ = fmt.Fprint(w, `{"weight_version": "tinker://run/sampler_weights/step-0"}`)
 	case "/v1/completions":
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -41,7 +41,7 @@ func (s *slowRelay) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, r.Context().Err()
 		}
 		prompt := gjson.GetBytes(body, "prompt")
-		fmt.Fprintf(w, `{"choices": [{"token_ids": [70], "logprobs": {"token_logprobs": [-1]}, "finish_reason": "stop", "stop_reason": 70}],
+		_, _ = fmt.Fprintf(w, `{"choices": [{"token_ids": [70], "logprobs": {"token_logprobs": [-1]}, "finish_reason": "stop", "stop_reason": 70}],
 			"prompt_token_ids": %s, "usage": {"prompt_tokens": %d, "completion_tokens": 1}}`, prompt.Raw, len(prompt.Array()))
 	default:
 		w.WriteHeader(http.StatusNotFound)

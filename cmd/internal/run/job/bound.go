@@ -77,10 +77,12 @@ func (l *Live) Parts(servers []policy.Server) tally.Parts {
 		methods.Advice += "; for a value model in a file, raise `value.workers` or `value.batch`"
 	}
 	onServers := cmp.Or(model.Faster, general)
-	// FocusTrainer serves its own model, and passes the API key of that server in a variable whose name begins with
-	// FOCUS_SAMPLER_.
-	if strings.HasPrefix(l.Plan.Config.Policy.Text("api_key_env"), "FOCUS_SAMPLER_") {
+	// A plug-in that serves the policy passes the API key of that server in a variable whose name says which one it is.
+	switch variable := l.Plan.Config.Policy.Text("api_key_env"); {
+	case strings.HasPrefix(variable, "FOCUS_SAMPLER_"):
 		onServers = tally.Change("the trainer's own model samples, so add ranks, or set", "use_vllm", " in its config; on a CPU, try the local engine")
+	case strings.HasPrefix(variable, "FOCUS_TINKER_"):
+		onServers = tally.Change("Tinker's service samples, so only more requests at once can help: raise", "run.concurrency", "")
 	}
 	return tally.Parts{
 		Servers:     onServers,

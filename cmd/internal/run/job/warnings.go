@@ -73,7 +73,7 @@ func (l *Live) warnOfJob() {
 		channel.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
-		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help training`", sp.TopP, sp.TopK, sp.MinP))
+		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Remove these keys, or set arrays: [sampling_mask] if your server has them; see `focus help training`", sp.TopP, sp.TopK, sp.MinP))
 	}
 	channel.Warn(notice.MixShares, l.Schedule.unreachedTasksWarning())
 	channel.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
