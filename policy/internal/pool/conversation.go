@@ -239,7 +239,7 @@ func (c *Conversation[S]) endRequest(r Reply) {
 	m := c.serving
 	now := p.now()
 	m.open--
-	m.rate.lastEnd = now
+	p.lastEnd = now
 	p.open--
 	m.draining -= c.draining
 	c.draining = 0

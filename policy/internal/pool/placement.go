@@ -51,11 +51,11 @@ func (p *Pool[S]) longestQueued() (longest *Conversation[S]) {
 func (p *Pool[S]) grant(c *Conversation[S]) {
 	m := c.home
 	c.unlink()
+	if p.open == 0 {
+		p.endIdle()
+	}
 	p.open++
 	p.counter++
-	if m.open == 0 {
-		m.rate.endIdle(p.now())
-	}
 	m.open++
 	m.peak = max(m.peak, m.open)
 	m.lastGrant = p.counter

@@ -39,6 +39,8 @@ type Pool[S any] struct {
 	averages
 	// open counts the open requests. allowedOpen is their limit: maxOpen, or less after [Pool.Share].
 	open, allowedOpen, maxOpen int
+	// lastEnd is the time at which the last request ended.
+	lastEnd time.Time
 	// shareOf returns the part of a server that belongs to this pool.
 	shareOf func(S) float64
 	// flushes counts the calls of [Pool.Flushed].

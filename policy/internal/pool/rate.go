@@ -33,21 +33,22 @@ type rate struct {
 	untilCheck int
 	// untilRelease counts the measurements of speed until the cache limit may be lifted again.
 	untilRelease int
-	// lastEnd is the time at which the server's last request ended.
-	lastEnd time.Time
 }
 
-// endIdle counts the time for which the server had no request, when it gets one again.
-func (r *rate) endIdle(now time.Time) {
-	if !r.window.began.IsZero() {
-		r.window.idle += now.Sub(r.lastEnd)
+// endIdle counts the time for which no server had a request, when one gets a request again.
+func (p *Pool[S]) endIdle() {
+	idle := p.now().Sub(p.lastEnd)
+	for _, m := range p.up {
+		if !m.rate.window.began.IsZero() {
+			m.rate.window.idle += idle
+		}
 	}
 }
 
 // window is one measurement of a server's speed, over consecutive replies.
 type window struct {
 	began time.Time
-	// took is its duration, and idle is the part of it in which the server had no request.
+	// took is its duration, and idle is the part of it in which no server had a request.
 	took, idle time.Duration
 	// replies counts all replies of the measurement, and whileFull the replies that came while a conversation waited
 	// for room in a cache.
