@@ -128,7 +128,7 @@ func TestWeightsThatCannotBeProvenAreNotReloaded(t *testing.T) {
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			m := newRestartable()
-			s, _ := start(t, m.model, t.TempDir(), 0)
+			s, end := start(t, m.model, t.TempDir(), 0)
 			folder := saveWeights(t, t.TempDir(), "one")
 			require.NoError(t, s.UpdateWeights(t.Context(), folder, "1"))
 			c.then(t, s, folder)
@@ -136,6 +136,7 @@ func TestWeightsThatCannotBeProvenAreNotReloaded(t *testing.T) {
 			time.Sleep(time.Minute)
 			require.Zero(t, m.reloads.Load())
 			require.Contains(t, warningsOf(t, s), c.why)
+			end() // otherwise the running job could meet the next error, and fail with it
 			s.End(blame.ErrStillGone)
 			require.ErrorContains(t, s.Ready(t.Context()), "start the trainer again")
 		})
