@@ -3,7 +3,10 @@ package notice
 import (
 	"fmt"
 	"io"
+	"strings"
 )
+
+const linePrefix = "warning: "
 
 // carrier writes progress, and has the channel for warnings.
 type carrier struct {
@@ -29,8 +32,11 @@ func To(w io.Writer) *Channel {
 	c := new(Channel)
 	if w != nil {
 		c.Listen(func(warning Warning) {
-			_, _ = fmt.Fprintln(w, "warning:", warning.Text) // there is no other place to say it
+			_, _ = fmt.Fprintln(w, linePrefix+warning.Text) // there is no other place to say it
 		})
 	}
 	return c
 }
+
+// TextOfLine returns the text of a warning from a line that a channel of [To] has written. ok is false for any other line.
+func TextOfLine(line string) (text string, ok bool) { return strings.CutPrefix(line, linePrefix) }

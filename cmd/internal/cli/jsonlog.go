@@ -45,7 +45,7 @@ func InFormat(w io.Writer, format job.LogFormat, secrets *secret.Set) io.Writer 
 func (l *jsonLog) Write(text []byte) (int, error) {
 	message := strings.Trim(string(text), "\r\n")
 	// A part of a job that has only a writer marks its warnings in the text; see [notice.To].
-	if warning, ok := strings.CutPrefix(message, "warning: "); ok {
+	if warning, ok := notice.TextOfLine(message); ok {
 		l.log(slog.LevelWarn, warning)
 	} else if message != "" {
 		l.log(slog.LevelInfo, message)

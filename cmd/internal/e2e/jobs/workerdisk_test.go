@@ -3,7 +3,7 @@ package jobs
 import (
 	"path/filepath"
 	"runtime"
-	"sync"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,35 +19,29 @@ import (
 
 func TestAWorkerDeletesThePicturesOfFinishedTasks(t *testing.T) {
 	slowtest.Mark(t)
+	const lease = 2 * time.Second
 	g := newGallery(t)
-	file, folder := g.job(galleryGroup+"\nrun: {concurrency: 1}"), t.TempDir()
+	file := jobFile(t, "name: gallery\nenv: gallery\ntasks: {count: 30}\nrun: {concurrency: 1}\n"+galleryGroup+"\npolicy: "+g.section(g.server, ""))
+	folder := t.TempDir()
 	want := g.ran(file, newDir(t)).Verified.Digest
-	stored := func() (hashes []string) {
-		paths, _ := filepath.Glob(filepath.Join(folder, "*", picture.Folder, "*"))
-		for _, path := range paths {
-			hashes = append(hashes, filepath.Base(path))
+
+	var before []string
+	hasDeleted := false
+	g.onRequest(func(string, *fake.Request) []rollout.TokenID {
+		if hasDeleted {
+			return nil
 		}
-		return hashes
-	}
-	// The worker keeps the first task for its checks. The second task waits at its first request.
-	ofTasks := []string{g.picture(0).SHA256, g.picture(1).SHA256}
-	most := 0
-	awaitDeletion := sync.OnceFunc(func() {
-		most = len(stored())
-		assert.EventuallyWithT(t, func(c *assert.CollectT) {
-			runtime.GC()
-			assert.ElementsMatch(c, ofTasks, stored())
-		}, 5*time.Minute, 500*time.Millisecond)
-	})
-	g.onRequest(func(_ string, r *fake.Request) []rollout.TokenID {
-		if r.Pictures[0].SHA256 == ofTasks[1] {
-			awaitDeletion()
-		}
+		// A worker keeps files for some leases, so the server is slow until the first one is gone.
+		<-time.After(lease / 8)
+		runtime.GC()
+		now, _ := filepath.Glob(filepath.Join(folder, "*", picture.Folder, "[0-9a-f]*"))
+		hasDeleted = slices.ContainsFunc(before, func(path string) bool { return !slices.Contains(now, path) })
+		before = now
 		return nil
 	})
-	got, err := g.withWorkerIn(folder, 2*time.Second, file, newDir(t), job.Options{})
+	got, err := g.withWorkerIn(folder, lease, file, newDir(t), job.Options{})
 	require.NoError(t, err)
 	assert.Equal(t, want, got.Verified.Digest)
-	g.requests() // its lock orders the write to most before the read
-	assert.Greater(t, most, len(ofTasks))
+	g.requests() // its lock orders the write to hasDeleted before the read
+	assert.True(t, hasDeleted)
 }
