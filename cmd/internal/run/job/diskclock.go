@@ -1,67 +1,30 @@
 package job
 
 import (
-	"sync"
 	"time"
 
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/internal/pausetime"
 )
-
-// diskClock measures for how long a run has waited for its file system. Calls that overlap count once. It is safe for
-// concurrent use.
-type diskClock struct {
-	mu sync.Mutex
-	// calls counts the calls under way, and since is when that count left 0. busy is the time before that.
-	calls int
-	since time.Time
-	busy  time.Duration
-}
-
-// begin starts to time a call.
-func (c *diskClock) begin() (end func()) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.calls == 0 {
-		c.since = time.Now()
-	}
-	c.calls++
-	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.calls--
-		if c.calls == 0 {
-			c.busy += time.Since(c.since)
-		}
-	}
-}
-
-// read returns the time so far, with that of the calls under way.
-func (c *diskClock) read() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.calls > 0 {
-		return c.busy + time.Since(c.since)
-	}
-	return c.busy
-}
 
 // WatchDisk returns a function that says what the disk of the run has done since this call.
 func (l *Live) WatchDisk() func() tally.Disk {
-	began, before := time.Now(), l.store.diskClock.read()
+	began, before := time.Now(), l.store.diskClock.Total()
 	return func() tally.Disk {
-		return tally.Disk{Busy: (l.store.diskClock.read() - before).Seconds(), Total: time.Since(began).Seconds()}
+		return tally.Disk{Busy: (l.store.diskClock.Total() - before).Seconds(), Total: time.Since(began).Seconds()}
 	}
 }
 
 // timedDisk is a file system whose calls count on a clock.
 type timedDisk struct {
 	dataset.FS
-	clock *diskClock
+	clock *pausetime.Clock
 }
 
 func (d timedDisk) Create(path string) (dataset.File, error) {
-	defer d.clock.begin()()
+	d.clock.Begin()
+	defer d.clock.End()
 	f, err := d.FS.Create(path)
 	if err != nil {
 		return nil, err
@@ -70,38 +33,44 @@ func (d timedDisk) Create(path string) (dataset.File, error) {
 }
 
 func (d timedDisk) Rename(from, to string) error {
-	defer d.clock.begin()()
+	d.clock.Begin()
+	defer d.clock.End()
 	return d.FS.Rename(from, to)
 }
 
 func (d timedDisk) Remove(path string) error {
-	defer d.clock.begin()()
+	d.clock.Begin()
+	defer d.clock.End()
 	return d.FS.Remove(path)
 }
 
 func (d timedDisk) SyncDir(dir string) error {
-	defer d.clock.begin()()
+	d.clock.Begin()
+	defer d.clock.End()
 	return d.FS.SyncDir(dir)
 }
 
 // timedFile is a file of a [timedDisk].
 type timedFile struct {
 	dataset.File
-	clock *diskClock
+	clock *pausetime.Clock
 }
 
 func (f timedFile) Write(b []byte) (int, error) {
-	defer f.clock.begin()()
+	f.clock.Begin()
+	defer f.clock.End()
 	return f.File.Write(b)
 }
 
 func (f timedFile) Sync() error {
-	defer f.clock.begin()()
+	f.clock.Begin()
+	defer f.clock.End()
 	return f.File.Sync()
 }
 
 // Close is timed because NFS sends the data of a file then.
 func (f timedFile) Close() error {
-	defer f.clock.begin()()
+	f.clock.Begin()
+	defer f.clock.End()
 	return f.File.Close()
 }

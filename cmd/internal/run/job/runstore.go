@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/notice"
+	"focus/internal/pausetime"
 	"focus/internal/picture"
 	"focus/internal/replies"
 )
@@ -23,9 +24,10 @@ type runStore struct {
 	plan  *Plan
 	model *OpenModel
 	// claim is [Live].Claim. disk, if it is set, takes its place for the rows and the log.
-	claim     *rundir.Claim
-	disk      dataset.FS
-	diskClock diskClock
+	claim *rundir.Claim
+	disk  dataset.FS
+	// diskClock adds up the time in which the run has waited for its file system.
+	diskClock pausetime.Clock
 	// predecessors has the folders of the unfinished earlier runs whose replies fit the job.
 	predecessors []string
 	// pictures is nil until [Live.Run] is called.
