@@ -8,6 +8,9 @@ from typing import Any, Self
 
 from .. import _across, trainers
 from .._forms import ServedPolicy
+from .._large import stored_info
+from .._warnings import warn
+from ..credit import CreditWarning
 from ..job import Job
 from ..row import Row, trainable, weighted
 from . import _releases
@@ -36,7 +39,7 @@ class TinkerPolicy(ServedPolicy):
     client: The result of `create_sampling_client(model_path=…)`. Rows have that path as their version.
     version: The name of weights that have no path, such as a base model. They must not change, so the client must not be of the kind `inflight`.
     window: The context length. Default: what the service allows for the base model.
-    tokenizer: The folder with the tokenizer and the chat template, or a name on Hugging Face. Default: the base model.
+    tokenizer: The folder with the tokenizer and the chat template, or a name on Hugging Face. Default: the base model. It must have the base model's token ids, or the replies are garbage. That is checked only if both are local folders, because the API has no tokenizer.
     keys: More keys of a policy of the kind `server`, such as `chat_template_kwargs={"enable_thinking": False}`.
     """
 
@@ -52,10 +55,11 @@ class TinkerPolicy(ServedPolicy):
         if own := sorted(keys.keys() & _OWN_KEYS):
             raise TypeError(f"{own[0]}: the sampling client decides this. Remove it")
         first = checkpoints.checkpoint_of(client, version)
-        self._keys = {"tokenizer": os.fspath(tokenizer or checkpoints.tokenizer_of(first.client)), **keys}
+        model, served = first.client.get_base_model(), checkpoints.served_models(first.client)
+        self._keys = {"tokenizer": checkpoints.tokenizer_of(model, tokenizer), **keys}
         self._trained = 0
         _across.allow_many_connections()  # Each open request has a connection from the job and one to the service.
-        self._relay = Relay(first, window or checkpoints.window_of(first.client))
+        self._relay = Relay(first, window or checkpoints.window_of(model, served))
         self._variable = f"FOCUS_TINKER_{self._relay.port}_KEY"
         os.environ[self._variable] = self._relay.key
 
@@ -107,10 +111,15 @@ class TinkerPolicy(ServedPolicy):
     def data(self, rows: Iterable[Row], *, undo_means: bool = False) -> list[tinker.Datum]:
         """Returns the data for `forward_backward` with `importance_sampling` or `ppo`, and counts its tokens as trained.
 
+        It gives the warning `logprobs-raw` for rows with raw logprobs and a temperature other than 1.
+
         rows: The training sequences. Those without a gradient are left out, because the service bills them too. So the result can be empty.
         undo_means: Set it for SkyRL's server. The weights of the rows need Tinker's sum over all tokens. That server divides each sequence by its length and all by their number, which changes the gradient with folds and trees. Pass all rows of one `optim_step` in one call.
         """
         kept = [row for row in rows if trainable(row) and any(weighted(row))]
+        if any(map(_hides_temperature, kept)):
+            text = "the temperature is not 1 and the service returns raw logprobs, so the rows are trained as if sampled at 1, which biases the gradient: set sampling.temperature to 1"
+            warn("logprobs-raw", text, CreditWarning)
         factors = [(len(row["token_ids"]) - 1) * len(kept) if undo_means else 1 for row in kept]
         data = list(map(trainers._tinker, kept, factors))
         self._trained += sum(datum.model_input.length for datum in data)
@@ -144,3 +153,8 @@ class TinkerPolicy(ServedPolicy):
             "trust_weights": True,
         }
         return defaults | self._keys | {"kind": "server", "url": self._relay.url, "api_key_env": self._variable}
+
+
+def _hides_temperature(row: Row) -> bool:
+    # A row with a proposal is trained against the anchor's logprobs, whose temperature is 1.
+    return row["temperature"] != 1 and not row["anchor_logprobs"] and stored_info(row)["logprob_mode"] == "raw"

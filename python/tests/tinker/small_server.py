@@ -49,7 +49,8 @@ class SmallServer(ThreadingHTTPServer):
     """Serves the model in a folder, whose path is the name of the base model.
 
     divides: Divides the loss by each sequence's length and by the number of sequences, as SkyRL's server does.
-        Like that server, it then leaves out the None before the logprobs of a prompt.
+        Like that server, it then leaves out the None before the logprobs of a prompt, and gives the gradient of an
+        unloaded model to the next model in its adapter.
     on_submit, on_result: Get each request for a sample when it arrives, and before it is sampled. They may wait, or raise
         a `Fault`.
     logprobs: raw, tempered or processed.
@@ -65,6 +66,7 @@ class SmallServer(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.folder = folder
         self.divides = divides
+        self.models = [folder]  # what it says that it serves
         self.key = guard.KEY
         self.on_submit: Callable[[Json], object] = lambda _: None
         self.on_result: Callable[[Json], object] = lambda _: None
@@ -77,6 +79,9 @@ class SmallServer(ThreadingHTTPServer):
         self.biases: dict[str | None, Array] = {}
         self.states: dict[str, Training] = {}
         self._trainings: dict[str, Training] = {}
+        self._adapters: list[str] = []  # the latest model in each
+        self._unloaded: dict[str, Training] = {}
+        self._used: set[str] = set()
         self._samplers: dict[str, str | None] = {}
         self._results: dict[str, Callable[[], Answer]] = {}
         self._computing = threading.Lock()
@@ -96,6 +101,11 @@ class SmallServer(ThreadingHTTPServer):
     def handle_error(self, request: Any, client_address: Any) -> None:
         """Says nothing about a client that has left."""
 
+    def expire_sessions(self) -> None:
+        """Unloads all models, as SkyRL's server does five minutes after their processes have ended."""
+        self._unloaded |= self._trainings
+        self._trainings = {}
+
     def answer(self, route: str, body: Any) -> Answer:
         match route.removeprefix("/api/v1/").split("/"):
             case ["client", "config"]:
@@ -109,7 +119,8 @@ class SmallServer(ThreadingHTTPServer):
             case ["create_session"]:
                 return {"session_id": uuid.uuid4().hex}
             case ["get_server_capabilities"]:
-                return {"supported_models": [{"model_name": self.folder, "max_context_length": self.model.window}]}
+                window = {"max_context_length": self.model.window}
+                return {"supported_models": [{"model_name": name, **window} for name in self.models]}
             case ["get_info"]:
                 return {"model_id": body["model_id"], "model_data": {"model_name": self.folder}}
             case ["create_sampling_session"]:
@@ -132,16 +143,28 @@ class SmallServer(ThreadingHTTPServer):
         raise Fault(404, f"there is no route {route}")
 
     def _train(self, route: str, body: Any) -> Answer:
+        if route == "forward_backward":
+            request = proto.ForwardBackwardRequest.FromString(body)
+            self._used.add(request.model_id)
+            return self._trainings[request.model_id].forward_backward(self.model, request, divides=self.divides)
+        if name := body.get("model_id"):
+            if route == "load_weights" and name in self._used:
+                raise Fault(400, "only a model's first request may load weights")
+            self._used.add(name)
         match route:
             case "create_model":
                 return self._new_training(body, Training(np.zeros(self.model.vocabulary)))
             case "load_weights":
                 if not (saved := self.states.get(body["path"])):
                     raise Fault(404, f"there is no checkpoint {body['path']}")
-                return self._new_training(body, copy.deepcopy(saved) if body["optimizer"] else Training(saved.bias))
-            case "forward_backward":
-                request = proto.ForwardBackwardRequest.FromString(body)
-                return self._trainings[request.model_id].forward_backward(self.model, request, divides=self.divides)
+                loaded = copy.deepcopy(saved) if body["optimizer"] else Training(saved.bias)
+                if not name:
+                    return self._new_training(body, loaded)
+                self._trainings[name] = loaded.with_gradient_of(self._trainings[name])  # SkyRL's form of the request
+                return {}
+            case "unload_model":
+                self._unloaded[name] = self._trainings.pop(name)
+                return {}
             case "optim_step":
                 adam = body.get("adam_params") or body["optimizer_params"]
                 norm = self._trainings[body["model_id"]].step(adam, divides=self.divides)
@@ -158,6 +181,11 @@ class SmallServer(ThreadingHTTPServer):
 
     def _new_training(self, body: Json, training: Training) -> Json:
         name = f"{body['session_id']}:train:{body['model_seq_id']}"
+        if self.divides and (last := next((one for one in self._adapters if one in self._unloaded), None)):
+            self._adapters[self._adapters.index(last)] = name
+            training = training.with_gradient_of(self._unloaded.pop(last))
+        else:
+            self._adapters.append(name)
         self._trainings[name] = training
         return {"model_id": name}
 

@@ -21,6 +21,9 @@ class Training:
     pending: list[list[int]] = dataclasses.field(default_factory=list)
     steps: list[list[list[int]]] = dataclasses.field(default_factory=list)
 
+    def with_gradient_of(self, other: Training) -> Training:
+        return dataclasses.replace(self, gradient=other.gradient, pending=other.pending)
+
     def forward_backward(self, model: SmallModel, request: Any, *, divides: bool) -> bytes:
         results = []
         total = 0.0

@@ -17,7 +17,7 @@ import numpy as np
 import tinker
 from focus_rollouts import Job
 from focus_rollouts.plugins.tinker import TinkerPolicy
-from small_server import Json, SmallServer
+from small_server import Answer, Fault, Json, SmallServer
 from tinker.proto import tinker_public_pb2 as proto
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "cmd/internal/e2e/pairs"))
@@ -32,6 +32,11 @@ class Front(SmallServer):
     """Lets the mock of the test of pairs sample. It stops at texts or at ids, as the API does."""
 
     behind: server.Server
+
+    def answer(self, route: str, body: Json) -> Answer:
+        if route.endswith("/get_server_capabilities"):
+            raise Fault(404, "the mock lists no models")
+        return super().answer(route, body)
 
     def _sample(self, body: Json) -> bytes:
         params = body["sampling_params"]

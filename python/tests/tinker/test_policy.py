@@ -266,8 +266,34 @@ class Loss(WithServer):
         steps = self.server.states[self.trainer.save_state("end").result().path].steps
         self.assertEqual(policy.tokens["tokens/trained"], sum(len(ids) - 1 for step in steps for ids in step))
 
+    def test_raw_logprobs_of_another_temperature_give_a_warning(self) -> None:
+        policy = self.policy()
+        for kind, temperature, count in (("raw", 0.7, 1), ("raw", 1, 0), ("tempered", 0.7, 0)):
+            self.server.logprobs = kind
+            run = self.play(policy, sampling={"temperature": temperature}, replace=True, set=KEEPS_GROUPS)
+            rows: list[Any] = [{**row, "advantages": [1.0] * len(row["token_ids"])} for row in rows_of(run)]
+            with self.subTest(f"{kind} {temperature}"), warnings.catch_warnings(record=True, action="always") as given:
+                self.assertTrue(policy.data(rows))
+                self.assertEqual([one.filename for one in given if "[logprobs-raw]" in str(one)], [__file__] * count)
+
 
 class Refusals(WithServer):
+    def test_a_tokenizer_with_other_ids_is_refused(self) -> None:
+        self.policy(tokenizer=MODEL)
+        other = json.loads(pathlib.Path(MODEL, "tokenizer.json").read_text())
+        ids = other["model"]["vocab"]
+        ids["a"], ids["b"] = ids["b"], ids["a"]
+        (self.folder / "tokenizer.json").write_text(json.dumps(other))
+        with self.assertRaisesRegex(ValueError, "tokenizer: .* has other token ids"):
+            self.policy("other", tokenizer=self.folder)
+
+    def test_a_server_with_one_model_must_have_the_base_model(self) -> None:
+        self.server.models = ["org/one", "org/two"]
+        self.policy(window=2048)
+        self.server.models = ["org/one"]
+        with self.assertRaisesRegex(ValueError, "the server has only org/one"):
+            self.policy("other", window=2048)
+
     def test_what_the_api_lacks_is_refused_before_a_rollout(self) -> None:
         policy = self.policy()
         with self.assertRaisesRegex(JobError, "min_p 0.1: Tinker's API has no min-p"):
