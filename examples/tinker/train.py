@@ -52,12 +52,12 @@ def main(args: argparse.Namespace) -> None:
 
 
 def trainer_of(service: tinker.ServiceClient, weights: str | None, args: argparse.Namespace) -> tinker.TrainingClient:
-    if weights and not args.skyrl:
-        return service.create_training_client_from_state_with_optimizer(weights).result()
-    trainer = service.create_lora_training_client(args.model, args.rank, seed=1, train_unembed=False).result()
-    if weights:
-        skyrl_state.load(trainer, weights)
-    return trainer
+    def create() -> tinker.TrainingClient:
+        return service.create_lora_training_client(args.model, args.rank, seed=1, train_unembed=False).result()
+
+    if args.skyrl:
+        return skyrl_state.clean_trainer(create, weights)
+    return service.create_training_client_from_state_with_optimizer(weights).result() if weights else create()
 
 
 def evaluate(job: Job, step: int, tasks: int) -> None:

@@ -70,6 +70,8 @@ class Questions:
     def of_sampling(self):
         whole = self.reply(stop=[])
         yield "the base model", self.first.get_base_model()
+        served = tinker.RestClient(self.first.holder).get_server_capabilities().result().supported_models
+        yield "the models that it serves", [one.model_name for one in served]
         yield "a reply that reaches its limit", (whole.tokens, whole.stop_reason)
         yield "its logprobs", np.array(whole.logprobs)
         stopped = self.reply(stop=[whole.tokens[2]])
@@ -120,15 +122,33 @@ class Questions:
         yield "a saved state has that momentum", np.allclose(*moved, atol=1e-6)
         yield "an older checkpoint keeps its weights", np.allclose(self.scores(self.first), before, atol=1e-6)
 
+    def of_crashes(self):
+        data = [self.datum()]
+
+        def has_gradient(trainer):
+            return trainer.optim_step(tinker.AdamParams(learning_rate=0)).result().metrics["skyrl.ai/grad_norm"] > 0
+
+        def crash(trainer):
+            trainer.forward_backward(data, "importance_sampling").result()
+            skyrl_state.unload(trainer)
+
+        state = self.trainer.save_state("before-crash").result().path
+        crash(self.trainer)
+        trainer = self.new_trainer()
+        yield "a new client has the gradient of an unloaded one", has_gradient(trainer)
+        for what, path in ("new", None), ("continued", state):
+            crash(trainer)
+            trainer = skyrl_state.clean_trainer(self.new_trainer, path)
+            yield f"the recipe's {what} training has that gradient", has_gradient(trainer)
+        crash(trainer)  # The recipe runs next, and against_transformers.py checks its first gradient.
+
     def answers(self):
-        return {**dict(self.of_sampling()), **dict(self.of_gradients()), **dict(self.of_checkpoints())}
+        return dict([*self.of_sampling(), *self.of_gradients(), *self.of_checkpoints(), *self.of_crashes()])
 
 
 class QuestionsForSkyRL(Questions):
     def resumed(self, state):
-        trainer = self.new_trainer()
-        skyrl_state.load(trainer, state)
-        return trainer
+        return skyrl_state.clean_trainer(self.new_trainer, state)
 
 
 def agree(one, other):

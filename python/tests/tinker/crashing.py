@@ -34,6 +34,8 @@ def main(notes, crash, script, *arguments):
         def watched(*args, **keywords):
             future = method(*args, **keywords)
             result = future.result()
+            if name == "optim_step" and args[1].learning_rate == 0:  # it only clears an old gradient
+                return future
             note(call=name, path=getattr(result, "path", None), metrics=getattr(result, "metrics", None))
             calls[name] += 1
             if crash == f"{name}:{calls[name]}":

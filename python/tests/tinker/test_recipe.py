@@ -63,6 +63,17 @@ class RecipeTest(unittest.TestCase):
         self.assertEqual(len(set(tasks)), STEPS * GROUPS)
         self.assertIn("fold", {row["kind"] for rows in batches for row in rows})
 
+    def test_the_gradient_of_a_dead_process_is_not_trained_on_skyrls_server(self):
+        self.server.divides = True
+        (self.folder / "score.py").write_text(REWARD)
+        flags = ["--skyrl", "--steps", "2", "--set", "reward=score.py", "--set", "agent.max_steps=1"]
+        # The second process begins a new training, and the third one loads step 1.
+        for crash in "forward_backward:1", "forward_backward:2", "never":
+            self.train(crash, *flags)
+            self.server.expire_sessions()
+        batches = [[row["token_ids"] for row in note["rows"]] for note in crashing.read(self.notes, "batch")]
+        self.assertEqual(self.final_training().steps, [batches[1], batches[3]])
+
     def test_the_printed_tokens_include_the_rollouts_that_have_run_ahead(self):
         # So many groups may run ahead, one after another, that some are still open after the last evaluation.
         flags = ["--steps", "1", "--groups", "1", "--staleness", "50", "--set", "run.concurrency=4"]
