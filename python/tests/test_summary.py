@@ -41,7 +41,7 @@ class SummaryTest(unittest.TestCase):
             *(f"--set={one}" for one in settings),
         ]
         done = subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True)
-        printed = " ".join(done.stdout.split())
+        printed = re.sub(r", \d+ tokens/s", "", " ".join(done.stdout.split()))  # a stored run has no rate
         run = Run(folder / "run")
         self.assertNotIn("<script>", run._repr_html_())
         lines = dict(lines_of(run)[1:])
