@@ -44,10 +44,15 @@ func writeNotes[T any](w *Writer, folder string, notes map[rollout.TreeID]T) err
 		return err
 	}
 	clear(notes)
-	if err := w.cfg.FS.MkdirAll(filepath.Join(w.cfg.Dir, folder)); err != nil {
-		return fmt.Errorf("make directory %s: %w", folder, err)
+	return writeNotesFile(w.cfg, folder, w.manifest.next(), text)
+}
+
+func writeNotesFile(cfg Config, folder string, pair int, text []byte) error {
+	dir := filepath.Join(cfg.Dir, folder)
+	if err := cfg.FS.MkdirAll(dir); err != nil {
+		return fmt.Errorf("make directory %s: %w", dir, err)
 	}
-	return replaceFile(w.cfg.FS, notesFile(w.cfg.Dir, folder, w.manifest.next()), text)
+	return replaceFile(cfg.FS, notesFile(cfg.Dir, folder, pair), text)
 }
 
 // readNotes returns the extra information in a folder about the trees of a pair of shards, or nil if it cannot be read.

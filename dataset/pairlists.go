@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 )
 
 // pairList names something that the rows of one pair have, so that a resumed writer need not read those rows.
@@ -24,10 +23,7 @@ func writeList(cfg Config, folder string, p Pair, names []string) error {
 	if err != nil {
 		return err
 	}
-	if err := cfg.FS.MkdirAll(filepath.Join(cfg.Dir, folder)); err != nil {
-		return fmt.Errorf("make directory %s: %w", folder, err)
-	}
-	return replaceFile(cfg.FS, notesFile(cfg.Dir, folder, p.Number), text)
+	return writeNotesFile(cfg, folder, p.Number, text)
 }
 
 // readList returns the list of a pair. ok is false if it is missing, damaged or of other rows.
