@@ -78,7 +78,7 @@ func average(g game, updates []update) measurement {
 	return m
 }
 
-func meanOf(updates []update, f func(update) float64) (mean, standardError float64) {
+func meanOf[T any](updates []T, f func(T) float64) (mean, standardError float64) {
 	n := float64(len(updates))
 	for _, u := range updates {
 		mean += f(u) / n
