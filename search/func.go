@@ -128,7 +128,7 @@ func (s *Search) Plan(ctx context.Context, can Abilities) error {
 // Close ends a [Func] that still waits for an answer, and returns when the function has returned. A search that is done
 // has closed itself.
 func (s *Search) Close() {
-	if run, ok := s.selector.(*FuncRun); ok {
+	if run, ok := s.waiter.(*FuncRun); ok {
 		run.Close()
 	}
 }

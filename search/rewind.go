@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"focus/internal/embedded"
 )
 
 // Rewind plays independent rollouts. If they fail, it goes back to just before the mistake of a failed one, and
@@ -83,11 +85,14 @@ func (s Strategy) Rewinds() bool { return slices.ContainsFunc(s.Passes, Pass.rew
 // RewindsUntilSolved reports whether the strategy has [Rewind.UntilSolved]. Each call of [Search.Rewind] then
 // follows one of its mistakes.
 func (s Strategy) RewindsUntilSolved() bool {
-	return slices.ContainsFunc(s.Passes, func(p Pass) bool { return p.rewinds() && p.Allocator.(rewinder).UntilSolved })
+	return slices.ContainsFunc(s.Passes, func(p Pass) bool {
+		r, _ := embedded.Find[rewinder](p.Allocator)
+		return r.UntilSolved
+	})
 }
 
 func (p Pass) rewinds() bool {
-	_, ok := p.Allocator.(rewinder)
+	_, ok := embedded.Find[rewinder](p.Allocator)
 	return ok
 }
 
@@ -140,7 +145,7 @@ func (r rewinder) failed(ends []*Node) (failed []*Node, solved bool) {
 }
 
 // awaitingMistakes is the selector of a search that waits until [Search.Rewind] names the mistakes. It picks nothing.
-// [Search.Rewind] replaces it by the selector in its field rounds, or without one by its queue.
+// After [Search.Rewind], the picks come from the selector in its field rounds, or without one from its queue.
 type awaitingMistakes struct {
 	queue
 	failed         []*Node
@@ -154,7 +159,7 @@ func (*awaitingMistakes) Waits() bool { return true }
 // that the search will use. It returns none if the search does not wait. With [Rewind.UntilSolved] it
 // waits after each round of branches.
 func (s *Search) Failed() (ends []*Node, most int) {
-	if w, ok := s.selector.(*awaitingMistakes); ok {
+	if w, ok := s.waiter.(*awaitingMistakes); ok {
 		return w.failed, w.most
 	}
 	return nil, 0
@@ -177,18 +182,20 @@ type Mistake struct {
 // share. While no branch gets further, every second round begins ever further before that mistake. A round
 // without mistakes has got no further.
 func (s *Search) Rewind(mistakes []Mistake) {
-	w, ok := s.selector.(*awaitingMistakes)
+	w, ok := s.waiter.(*awaitingMistakes)
 	if !ok {
 		return
 	}
 	if r := w.rounds; r != nil {
 		r.next(mistakes, s.branchesLeft(r))
-		s.selector = r
 	} else {
 		for _, m := range mistakes {
 			w.add(Pick{From: s.tree.branchPointBefore(m.End, m.Turn), Apart: true, Note: m.Note}, w.branches)
 		}
-		s.selector = &w.queue
+	}
+	s.waiter = nil
+	if s.selector == Selector(w) {
+		s.selector = &w.queue // for [Search.Exhausted]; a user's wrapper stays, so that it sees the picks
 	}
 	s.fill()
 }

@@ -3,6 +3,8 @@ package search
 import (
 	"fmt"
 	"strconv"
+
+	"focus/internal/embedded"
 )
 
 // Config is what a search needs besides its strategy.
@@ -23,12 +25,14 @@ type Search struct {
 
 	pass     int
 	selector Selector
-	view     *View
-	spent    budget // of the pass
-	flying   int    // expansions of the pass without a result
-	held     *Pick  // a pick that waits for the budget
-	short    string // the limit that the last held pick exceeded
-	need     Cost   // the cost of that pick
+	// waiter is the selector or one that it embeds, if the pass can wait. Otherwise it is nil.
+	waiter Waiter
+	view   *View
+	spent  budget // of the pass
+	flying int    // expansions of the pass without a result
+	held   *Pick  // a pick that waits for the budget
+	short  string // the limit that the last held pick exceeded
+	need   Cost   // the cost of that pick
 
 	isCut bool // the result of Cut
 
@@ -185,7 +189,8 @@ func (s *Search) open() {
 	s.view = &View{tree: s.tree, gate: p.Gate, seed: s.cfg.Seed, budget: s.strategy.Budget}
 	s.spent, s.held = budget{limit: p.Budget}, nil
 	s.selector = p.Allocator.Open(s.view)
-	if own, ok := s.selector.(spender); ok {
+	s.waiter, _ = embedded.Find[Waiter](s.selector)
+	if own, ok := embedded.Find[spender](s.selector); ok {
 		own.UseBudget(s.affords, s.charge)
 	}
 }
@@ -264,7 +269,7 @@ func (s *Search) finish() {
 	s.done = true
 	s.Close()
 	// A function may have been allowed to read outcomes, and have read none.
-	if run, isFunc := s.selector.(*FuncRun); isFunc {
+	if run, isFunc := s.waiter.(*FuncRun); isFunc {
 		s.tree.isOutcomeAdaptive = run.ReadOutcomes()
 	}
 	s.prune()

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"focus/internal/defaults"
+	"focus/internal/embedded"
 )
 
 // Spread lets the number of a task's rollouts depend on whether their returns differ. The zero value
@@ -39,7 +40,11 @@ func (c Spread) On(s Strategy) (Strategy, error) {
 		if math.IsNaN(*c.SolvedAbove) {
 			return s, errors.New("solved_above must be a number")
 		}
-		s = s.withSolvedAbove(*c.SolvedAbove)
+		var err error
+		s, err = s.withSolvedAbove(*c.SolvedAbove)
+		if err != nil {
+			return s, err
+		}
 	}
 	if c.Pilot == 0 && c.UntilSpread == 0 || len(s.Passes) == 0 {
 		return s, nil
@@ -63,13 +68,22 @@ func (s Strategy) SolvedAbove() float64 { return *cmp.Or(s.solvedAbove, &default
 
 // withSolvedAbove returns the strategy with another reward above which a task counts as solved. Its pass that rewinds
 // gets that threshold too.
-func (s Strategy) withSolvedAbove(threshold float64) Strategy {
+func (s Strategy) withSolvedAbove(threshold float64) (Strategy, error) {
 	s.solvedAbove = &threshold
-	if i := slices.IndexFunc(s.Passes, Pass.rewinds); i >= 0 {
-		s.Passes = slices.Clone(s.Passes)
-		s.Passes[i].Allocator = rewinder{s.Passes[i].Allocator.(rewinder).Rewind, threshold}
+	i := slices.IndexFunc(s.Passes, Pass.rewinds)
+	if i < 0 {
+		return s, nil
 	}
-	return s
+	if r, _ := embedded.Find[rewinder](s.Passes[i].Allocator); r.solvedAbove == threshold {
+		return s, nil
+	}
+	r, isBare := s.Passes[i].Allocator.(rewinder)
+	if !isBare {
+		return s, fmt.Errorf("solved_above cannot change the rewind inside %T: call Spread.On before you wrap its allocator", s.Passes[i].Allocator)
+	}
+	s.Passes = slices.Clone(s.Passes)
+	s.Passes[i].Allocator = rewinder{r.Rewind, threshold}
+	return s, nil
 }
 
 // rootPasses returns the passes that replace a strategy's first pass, which plays the independent rollouts.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"focus/internal/embedded"
 	"focus/rollout"
 )
 
@@ -215,7 +216,7 @@ func (s Strategy) Validate() error {
 		if err := p.Budget.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("pass %d: %w", i, err))
 		}
-		if f, ok := p.Allocator.(interface{ checkIn(Strategy, Pass) error }); ok {
+		if f, ok := embedded.Find[interface{ checkIn(Strategy, Pass) error }](p.Allocator); ok {
 			errs = append(errs, f.checkIn(s, p))
 		}
 		if v, ok := p.Proposal.(interface{ Validate() error }); ok {

@@ -3,6 +3,8 @@ package search
 import (
 	"cmp"
 	"slices"
+
+	"focus/internal/embedded"
 )
 
 const (
@@ -35,7 +37,7 @@ func (r *rounds) Applied(_ Expansion, nodes []*Node) {
 // awaitRound makes a search wait for the mistakes of the round that has just ended. It reports false if
 // no other round follows.
 func (s *Search) awaitRound() bool {
-	r, ok := s.selector.(*rounds)
+	r, ok := embedded.Find[*rounds](s.selector)
 	if !ok || s.held != nil || !s.affordsRound(r) {
 		return false
 	}
@@ -45,7 +47,7 @@ func (s *Search) awaitRound() bool {
 	if solved || len(failed) == 0 {
 		return false
 	}
-	s.selector = &awaitingMistakes{failed: failed, most: len(failed), rounds: r}
+	s.waiter = &awaitingMistakes{failed: failed, most: len(failed), rounds: r}
 	return true
 }
 
@@ -70,7 +72,7 @@ func (s *Search) branchesLeft(r *rounds) int {
 // LeftBehind returns the nodes from which a search with [Rewind.UntilSolved] will never start again, so that
 // their sessions can be closed. It returns none unless such a search waits for [Search.Rewind].
 func (s *Search) LeftBehind() (nodes []*Node) {
-	w, ok := s.selector.(*awaitingMistakes)
+	w, ok := s.waiter.(*awaitingMistakes)
 	if !ok || w.rounds == nil {
 		return nil
 	}

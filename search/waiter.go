@@ -11,10 +11,10 @@ type Waiter interface {
 // Waiting returns the selector for which the search waits, or nil. Nothing is in flight then, so the tree
 // does not change before [Search.Resume].
 func (s *Search) Waiting() Waiter {
-	w, ok := s.selector.(Waiter)
+	w := s.waiter
 	// If a pick waits for budget while nothing is in flight, it will never fit. The search then does not wait, because
 	// no further round could be played.
-	if !ok || s.done || s.flying > 0 || s.held != nil || !w.Waits() {
+	if w == nil || s.done || s.flying > 0 || s.held != nil || !w.Waits() {
 		return nil
 	}
 	return w

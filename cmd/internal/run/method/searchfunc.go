@@ -7,6 +7,7 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/internal/blame"
+	"focus/internal/embedded"
 	"focus/rollout"
 	"focus/search"
 )
@@ -17,14 +18,16 @@ type funcSearch struct {
 	// function has no Python code here. It only names the search in errors and warnings.
 	*function
 	own search.Func
+	// allocator is own, or the user's wrapper of it.
+	allocator search.Allocator
 }
 
-// AdoptFunc wraps the allocator of s so that the engine can run it, if that allocator is a [search.Func]. It returns
-// any other strategy unchanged.
+// AdoptFunc wraps the allocator of s so that the engine can run it, if that allocator is or embeds a [search.Func].
+// It returns any other strategy unchanged.
 func (j *Job) AdoptFunc(s search.Strategy) (search.Strategy, error) {
 	for _, p := range s.Passes {
-		own, ok := p.Allocator.(search.Func)
-		if pointer, isPointer := p.Allocator.(*search.Func); isPointer {
+		own, ok := embedded.Find[search.Func](p.Allocator)
+		if pointer, isPointer := embedded.Find[*search.Func](p.Allocator); isPointer {
 			own, ok = *pointer, true
 		}
 		if !ok {
@@ -36,15 +39,15 @@ func (j *Job) AdoptFunc(s search.Strategy) (search.Strategy, error) {
 		if s.Budget != own.Strategy().Budget {
 			own.Budget = s.Budget // the user has changed the strategy's budget, so it is not the default
 		}
-		p.Allocator = &funcSearch{function: &function{job: j, section: "search", path: s.Name}, own: own}
+		p.Allocator = &funcSearch{function: &function{job: j, section: "search", path: s.Name}, own: own, allocator: p.Allocator}
 		s.Passes = []search.Pass{p}
 	}
 	return s, nil
 }
 
-func (s *funcSearch) Name() string { return s.own.Name() }
+func (s *funcSearch) Name() string { return s.allocator.Name() }
 
-func (s *funcSearch) Traits() search.Traits { return s.own.Traits() }
+func (s *funcSearch) Traits() search.Traits { return s.allocator.Traits() }
 
 func (s *funcSearch) ReadsRewards() bool { return s.own.ReadsRewards }
 
@@ -53,14 +56,21 @@ func (s *funcSearch) Rehearse(ctx context.Context, player engine.Player, tree *s
 }
 
 func (s *funcSearch) Open(v *search.View) search.Selector {
-	return &funcPlanner{FuncRun: s.own.Open(v).(*search.FuncRun), of: s, tree: v.Tree()}
+	selector := s.allocator.Open(v)
+	run, ok := embedded.Find[*search.FuncRun](selector)
+	if !ok {
+		return selector // a wrapper has chosen another search for this tree
+	}
+	return &funcPlanner{FuncRun: run, selector: selector, of: s, tree: v.Tree()}
 }
 
 // funcPlanner runs a search that is written as a Go function on one tree.
 type funcPlanner struct {
 	*search.FuncRun
-	of   *funcSearch
-	tree *search.Tree
+	// selector is FuncRun, or the user's wrapper of it.
+	selector search.Selector
+	of       *funcSearch
+	tree     *search.Tree
 	// with gives access to the policy and the log during the current call of Plan.
 	with engine.Access
 	// asked is the state of the search's questions between rounds.
@@ -68,6 +78,10 @@ type funcPlanner struct {
 	// hasMadeUp says that the search function has been given made-up data in the check at the start.
 	isRehearsal, hasMadeUp bool
 }
+
+func (p *funcPlanner) Next() (search.Pick, bool) { return p.selector.Next() }
+
+func (p *funcPlanner) Applied(x search.Expansion, nodes []*search.Node) { p.selector.Applied(x, nodes) }
 
 func (p *funcPlanner) beginRehearsal() { p.isRehearsal = true }
 
