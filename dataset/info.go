@@ -68,8 +68,12 @@ type Info struct {
 	ZeroSpread bool `json:"zero_spread,omitempty"`
 	// Estimate is what a value model in Python has said of the finished rollout.
 	Estimate *float64 `json:"estimate,omitempty"`
-	// CreditState is the JSON of what a credit in Python keeps for the task after this group. Only its first row has it.
+	// CreditState is the JSON of what the search and a credit in Python keep for the task after this group. Only its
+	// first row has it.
 	CreditState string `json:"credit_state,omitempty"`
+	// SharedAdditions has what the search has added to the numbers that all tasks share, in order. Only the first row of
+	// a group has it.
+	SharedAdditions []SharedAddition `json:"shared_additions,omitempty"`
 	// Failure is set if something failed and ended the rollout.
 	Failure *FailureInfo `json:"failure,omitempty"`
 	// Rewards are those of the job. It is empty if only the environment gives rewards.
@@ -87,6 +91,13 @@ type Info struct {
 	Turns []TurnInfo `json:"turns"`
 	// Volatile can differ between two equal runs. The digest leaves it out.
 	Volatile *VolatileInfo `json:"volatile,omitempty"`
+}
+
+// SharedAddition changes a number that the searches of all tasks share: its value becomes Keep × value + Amount.
+type SharedAddition struct {
+	Name   string  `json:"name"`
+	Amount float64 `json:"amount"`
+	Keep   float64 `json:"keep"`
 }
 
 // LogprobsMixed is the mode of a row whose turns have different modes.

@@ -27,6 +27,11 @@ type Func struct {
 	ReadsRewards bool
 	// ReadsValues allows the search to read the value model's estimates with [FuncNode.Value].
 	ReadsValues bool
+	// UsesState gives the search [FuncTree].State. The groups of one task then run one after another.
+	UsesState bool
+	// UsesShared gives the search [FuncTree].Shared and AddShared. A group then waits for the earlier groups that it
+	// sees.
+	UsesShared bool
 	// Budget limits one tree. The search ends at the first call that does not fit. Default: 256 leaves, also if only
 	// ToolCalls is set.
 	Budget Cost
@@ -91,6 +96,9 @@ type Abilities struct {
 	// Score returns the policy's logprobs for each request, as agent.Scorer does, and their cost. It treats the budget
 	// and errors as Ask does. A request that is too long is no error here.
 	Score func(ctx context.Context, requests []rollout.ScoreRequest, fits func(Cost) bool) ([]rollout.ScoreResult, Cost, error)
+	// Remember sets State, Shared and AddShared of t, calls run, and takes what the search has written. It is called each
+	// time the search's function starts, and its error is that function's.
+	Remember func(t *FuncTree, run func() error) error
 }
 
 // ErrEnded is what the calls of a [FuncTree] return once its search has ended, as when the budget is spent. The

@@ -124,9 +124,20 @@ func (r *FuncRun) start(ctx context.Context) *coroutine {
 		}()
 		t.yield = yield
 		t.goroutine = goroutineID()
-		co.err = r.f.Run(ctx, t)
+		co.err = r.run(ctx, t)
 	})
 	return co
+}
+
+// run calls the search's function, with its memory if the caller of Plan keeps one.
+func (r *FuncRun) run(ctx context.Context, t *FuncTree) error {
+	switch {
+	case r.can.Remember != nil:
+		return r.can.Remember(t, func() error { return r.f.Run(ctx, t) })
+	case r.f.UsesState || r.f.UsesShared:
+		return r.refuse(misusef("UsesState and UsesShared need a memory of earlier groups, so use cmd.Job"))
+	}
+	return r.f.Run(ctx, t)
 }
 
 // takeResult ends the search of a function that has returned without an error.

@@ -32,6 +32,15 @@ type FuncTree struct {
 	Rand *rand.Rand
 	// Answer can be set to a finished node. An evaluation then takes its rollout for the result of the search.
 	Answer *FuncNode
+	// State lasts from one group of the task to its next, as JSON of at most 64 KiB, so a number comes back as a float64.
+	// An estimator in Python gets it as its `state` after the search. It needs [Func].UsesState.
+	State map[string]any
+	// Shared has the numbers that the searches of earlier groups have added, of any task. Do not change it. It needs
+	// [Func].UsesShared.
+	Shared map[string]float64
+	// AddShared changes a shared number for later groups: its value becomes keep × value + amount. So a keep of 1 sums, a
+	// smaller one forgets, and 0 sets. The search fails if amount is not finite, or if it adds a name to 1,024 others.
+	AddShared func(name string, amount, keep float64)
 
 	run       *FuncRun
 	yield     func(struct{}) bool

@@ -14,14 +14,14 @@ In a job, this import works without the package.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from .context import Message, Reply
 
-__all__ = ["Node", "Tree"]
+__all__ = ["Node", "Shared", "Tree"]
 
 
 class Node:
@@ -51,6 +51,20 @@ class Node:
     """The reward of the rollout, or None before its end. If it has failed, this is a NaN with which nothing can be computed."""
     value: float | None
     """The estimate of the job's value model, or None."""
+
+
+class Shared(Mapping[str, float]):
+    """What a search gets in a parameter `shared`: the numbers that earlier groups of any task have added.
+
+    It is read-only, and a missing name reads as 0.0.
+    """
+
+    @abstractmethod
+    def add(self, name: str, amount: float, keep: float = 1.0) -> None:
+        """Changes a number for later groups: its value becomes `keep * value + amount`. This group sees no change.
+
+        keep: From 0 to 1. With less than 1, the number forgets. With 0, it is set.
+        """
 
 
 class Tree(ABC):

@@ -93,6 +93,7 @@ func methodStub() stub {
 			"ExpandAnswer":     {method + "expandAnswer", goWrites},
 			"SearchNode":       {method + "searchNode", goWrites},
 			"SearchReport":     {method + "searchReport", goReads},
+			"SharedAddition":   {"dataset.SharedAddition", goReads},
 			"SearchResult":     {method + "searchResult", goReads},
 
 			"ScorerDefinition":   {method + "scorerDefinition", goReads},
@@ -110,6 +111,7 @@ func methodStub() stub {
 			method + "question.MaxTokens": "int | None", // null leaves the field at 0
 			method + "start.Row":          jsonObject,
 			method + "searchInput.Row":    jsonObject,
+			method + "searchInput.State":  jsonObject,
 			method + "creditEpisodes.Row": jsonObject,
 		},
 		neverNil: []string{

@@ -10,7 +10,7 @@ import importlib
 import inspect
 import os
 import types
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ..boundary.hints import signature_of
@@ -103,11 +103,11 @@ def find(module: types.ModuleType, frame: Frame, name: str, fits: Callable[[type
     return choices.popitem()[1]
 
 
-def bind(found: object, frame: Frame, name: str, offered: str = "") -> tuple[Any, Any]:
+def bind(found: object, frame: Frame, name: str, offered: Sequence[str] = ()) -> tuple[Any, Any]:
     """Passes the job's `args` to the user's function or class. Returns the user's object and the function to call.
 
     The object is None for a plain function. The function takes one argument, and is None if the object has no method
-    `name`. `offered` names a further parameter, such as `state`, that the adapter fills if the function requires it.
+    `name`. `offered` names further parameters, such as `state`, that the adapter fills if the function requires them.
     """
     args = frame.get("args") or {}
     owner = function = None
@@ -126,14 +126,11 @@ def bind(found: object, frame: Frame, name: str, offered: str = "") -> tuple[Any
     return owner, function
 
 
-def required(function: Callable[..., object], name: str) -> dict[str, None]:
-    """Returns {name: None} if the function has this parameter after its first one, without a default.
-
-    Else it is empty.
-    """
+def required(function: Callable[..., object], names: Sequence[str]) -> dict[str, None]:
+    """Returns {name: None} for each of these parameters that the function has after its first one, without a default."""
     later = list(signature_of(function).parameters.values())[1:]
     named = [one for one in later if one.kind in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)]
-    return {one.name: None for one in named if one.name == name and one.default is one.empty}
+    return {one.name: None for one in named if one.name in names and one.default is one.empty}
 
 
 def check_call(function: Callable[..., object], positional: tuple[None, ...], args: Mapping[str, object]) -> None:

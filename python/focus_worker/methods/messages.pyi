@@ -406,6 +406,8 @@ class SearchDefinition(TypedDict):
     value: NotRequired[bool]
     declared: NotRequired[bool]
     reward_in_search: NotRequired[bool]
+    state: NotRequired[bool]
+    shared: NotRequired[bool]
     planned: NotRequired[int]
 
 # cmd/internal/run/method.searchInput, which Go writes.
@@ -414,6 +416,8 @@ class SearchInput(TypedDict):
     seed: int
     rewards: bool
     rehearsal: bool
+    state: NotRequired[dict[str, Any]]
+    shared: NotRequired[dict[str, float]]
 
 # cmd/internal/run/method.searchNode, which Go writes.
 class SearchNode(TypedDict):
@@ -435,6 +439,9 @@ class SearchReport(TypedDict):
     read: NotRequired[bool]
     unheld: NotRequired[Sequence[int] | None]
     ignored: NotRequired[Sequence[str] | None]
+    state: NotRequired[str]
+    changes: NotRequired[Sequence[str] | None]
+    additions: NotRequired[Sequence[SharedAddition] | None]
 
 # cmd/internal/run/method.searchResult, which Go reads.
 class SearchResult(TypedDict):
@@ -450,6 +457,12 @@ class Segment(TypedDict):
     tokens: NotRequired[int]
     logprobs: NotRequired[str]
     no_logprobs: NotRequired[bool]
+
+# dataset.SharedAddition, which Go reads.
+class SharedAddition(TypedDict):
+    name: NotRequired[str]
+    amount: NotRequired[float]
+    keep: NotRequired[float]
 
 # context.StateCounter, which Go reads.
 class StateCounter(TypedDict):

@@ -36,6 +36,20 @@ class BadData(BadValue):
     """A result cannot be used, and other input might have given a good one."""
 
 
+def stored_state(state: object, line: str) -> StoredState:
+    """Returns the state of a task as JSON. `line` has the definition of the user's function, for an error."""
+    try:
+        stored = StoredState(state)
+    except TypeError as error:
+        raise BadValue(f"`state` must be JSON: {error}", line) from None
+    except ValueError as error:
+        raise BadData(f"`state` must be JSON: {error}", line) from None
+    size = len(stored.text)
+    if size > LARGEST_STATE:
+        raise BadData(f"`state` has {size} bytes of JSON, and may have {LARGEST_STATE}: keep less", line)
+    return stored
+
+
 class Scorer:
     """The base class of the adapters for estimators and for value models."""
 
@@ -44,7 +58,7 @@ class Scorer:
     advice = "Let the result depend only on the argument. Keep other data in local variables"
 
     def __init__(self, module: types.ModuleType, frame: Frame) -> None:
-        owner, self.function = bind(find(module, frame, self.usual_name), frame, self.usual_name, self.offered)
+        owner, self.function = bind(find(module, frame, self.usual_name), frame, self.usual_name, [self.offered])
         if not self.function:
             raise Unsupported(
                 f"{frame.get('name') or self.usual_name} is no function, and has no method `{self.usual_name}`"
@@ -53,7 +67,7 @@ class Scorer:
         self.unshared = Unshared([owner])
         self.waits: bool = is_async(self.function)
         name = frame.get("name") or self.usual_name if owner is None else f"{type(owner).__name__}.{self.usual_name}"
-        self.keeps_state = bool(required(self.function, self.offered))
+        self.keeps_state = bool(required(self.function, [self.offered]))
         self.about: ScorerDefinition = {"name": name, "async": self.waits, "state": self.keeps_state}
         if self.usual_name == "advantages":
             self.about["compares_hints"] = bool(declaration("compares_hints", self.function, owner, module, frame))
@@ -114,15 +128,7 @@ class Scorer:
         return later(answer) if inspect.isawaitable(answer) else answer
 
     def for_wire(self, state: object) -> ScorerResult:
-        try:
-            stored = StoredState(state)
-        except TypeError as error:
-            raise BadValue(f"`state` must be JSON: {error}", self.line) from None
-        except ValueError as error:
-            raise BadData(f"`state` must be JSON: {error}", self.line) from None
-        size = len(stored.text)
-        if size > LARGEST_STATE:
-            raise BadData(f"`state` has {size} bytes of JSON, and may have {LARGEST_STATE}: keep less", self.line)
+        stored = stored_state(state, self.line)
         result: ScorerResult = {"state": stored.text}
         if stored.changes:
             result["changes"] = sorted(stored.changes)

@@ -13,9 +13,10 @@ from ..runtime.blame import JobError
 from ..runtime.calls import Unsupported
 from ..runtime.files import locate
 from .dialogue import BadValue, Dialogue
-from .loading import bind, definition_of, find
+from .loading import bind, definition_of, find, required
 from .reads import attributes_in, declaration, declared_value, names_used
 from .scores import allow_scores
+from .search_memory import PARAMETERS, Memory
 from .search_tree import GivenTree, NoAttribute
 from .tasks import Tasks
 from .unshared import Unshared
@@ -46,12 +47,14 @@ class Adapter:
 
     def __init__(self, module: types.ModuleType, frame: Frame) -> None:
         found = find(module, frame, "search")
-        owner, self.search = bind(found, frame, "search")
+        owner, self.search = bind(found, frame, "search", PARAMETERS)
         if not is_async(self.search):
             raise Unsupported(
                 f"{definition_of(self.search or found)}: write `async def search(t)`, so that it can await t.expand"
             )
         self.unshared = Unshared([owner])
+        # A parameter with a default, or with a value in the job's `args`, is an option of the user's own.
+        self.remembers = required(self.search, PARAMETERS)
         given = frame["object"]
         names = given.reach.names() | given.reach.texts() if given else attributes_in(locate(frame["path"]))
         own_names = names if given else names_used(self.search, owner)
@@ -61,6 +64,8 @@ class Adapter:
             "reward": "reward" in names if declared is None else declared,
             "reward_in_search": "reward" in own_names,
             "value": "value" in names,
+            "state": "state" in self.remembers,
+            "shared": "shared" in self.remembers,
             "planned": planned_rollouts(declared_value("planned_rollouts", self.search, owner, module, frame)),
         }
 
@@ -72,15 +77,18 @@ class Adapter:
 
     async def run(self, dialogue: Dialogue, given: SearchInput) -> MethodStep:
         tree = GivenTree(dialogue, given, has_rewards=given["rewards"])
+        memory = Memory(self.remembers, given, definition_of(self.search))
 
         def report() -> SearchReport:
             self.unshared.check(self.search, "Keep the data of a search in local variables")
-            return tree.report()
+            news = tree.report()
+            memory.add_writes(news)
+            return news
 
         dialogue.report = report
         allow_scores(dialogue, tree._sampled)
         try:
-            returned = await self.play(dialogue, tree)
+            returned = await self.play(dialogue, tree, memory)
         except Exception as error:
             # A rehearsal makes up the replies. `int(node.text)` fails on such a text and perhaps never on a real one,
             # so an error refuses the job only if the made-up replies cannot be its cause.
@@ -102,12 +110,12 @@ class Adapter:
             tree.warn("it has returned a node that is not `done`, which is no answer. Expand that node to its end")
         return {"result": result, "report": report()}
 
-    async def play(self, dialogue: Dialogue, tree: GivenTree) -> Any:
+    async def play(self, dialogue: Dialogue, tree: GivenTree, memory: Memory) -> Any:
         """Runs the search.
 
         It is an error if the search returns before it has played, or while its work is unfinished.
         """
-        coroutine = self.search(tree)
+        coroutine = self.search(tree, **memory.arguments)
         tasks = dialogue.tasks = Tasks(coroutine, dialogue.call.randomness.seed, dialogue.pause_again)
         try:
             returned = await coroutine

@@ -151,8 +151,8 @@ type work struct {
 	// Broken says that the task has failed before, so that its failures say nothing about the worker.
 	Broken  bool
 	Replies replies.Entries
-	// CreditState is what the credit has kept for the task.
-	CreditState string
+	// Memory is what earlier groups have left for the task's group.
+	Memory engine.Memory
 }
 
 // delivery has a [result]. The answer is false if the owner takes nothing more from this member.

@@ -192,7 +192,7 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 	defer cancel()
 	t := newTasks(ctx, sending, s, c.Log)
 	c.NeverScored = func(rollout.Task) bool { return t.failedBefore } // the engine asks before it takes the next task
-	c.CreditState = t.creditState
+	c.Memory = t.memoryOf
 	f.helpers.Go(func() { s.end(f.followAll(ctx)) })
 	f.helpers.Go(func() { t.extendAll(sending) })
 	f.helpers.Go(func() { s.end(t.tidyAll(ctx)) })

@@ -31,8 +31,8 @@ type tasks struct {
 	monitor
 	tickets  map[rollout.TaskID]queue.Ticket
 	extended time.Time
-	// credits has [work].CreditState of the tasks that play.
-	credits map[rollout.TaskID]string
+	// memories has [work].Memory of the tasks that play.
+	memories map[rollout.TaskID]engine.Memory
 	// period counts the calls of [tasks.tidy]. takenIn has the period in which each ticket was taken.
 	period  int
 	takenIn map[rollout.TaskID]int
@@ -41,7 +41,7 @@ type tasks struct {
 func newTasks(playing, sending context.Context, s *session, log *replies.Log) *tasks {
 	return &tasks{
 		s: s, playing: playing, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, extended: time.Now(),
-		tickets: map[rollout.TaskID]queue.Ticket{}, credits: map[rollout.TaskID]string{}, takenIn: map[rollout.TaskID]int{},
+		tickets: map[rollout.TaskID]queue.Ticket{}, memories: map[rollout.TaskID]engine.Memory{}, takenIn: map[rollout.TaskID]int{},
 	}
 }
 
@@ -87,7 +87,7 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 		default:
 			t.alone = v == playAlone
 			t.failedBefore = w.Broken
-			t.change(func() { t.credits[key] = w.CreditState })
+			t.change(func() { t.memories[key] = w.Memory })
 			t.log.Import(key, w.Replies)
 			return w.Task, nil
 		}
@@ -95,10 +95,10 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 	return rollout.Task{}, err
 }
 
-// creditState is [engine.Config.CreditState].
-func (t *tasks) creditState(task rollout.Task) (state string) {
-	t.change(func() { state = t.credits[task.Key()] })
-	return state
+// memoryOf is [engine.Config.Memory].
+func (t *tasks) memoryOf(task rollout.Task) (m engine.Memory) {
+	t.change(func() { m = t.memories[task.Key()] })
+	return m
 }
 
 // ask gets the task of a ticket from the owner.
@@ -135,7 +135,7 @@ func (t *tasks) drop(key rollout.TaskID) (ticket queue.Ticket) {
 	t.change(func() {
 		ticket = t.tickets[key]
 		delete(t.tickets, key)
-		delete(t.credits, key)
+		delete(t.memories, key)
 		delete(t.takenIn, key)
 	})
 	return ticket

@@ -21,6 +21,8 @@ type Access struct {
 	Policy policy.Policy
 	// Count has the counters of the task's group, for the summary of the run.
 	Count *tally.Counters
+	// Memory is what earlier groups have left for this one.
+	Memory Memory
 
 	// cost is the cost of the expansion whose values are asked for, to which scored tokens are added. It is nil outside
 	// a value model.
@@ -47,5 +49,5 @@ func (a Access) countScores(tokens int) {
 }
 
 func (e *engine) accessTo(a *openGroup, log *replies.Answers) Access {
-	return Access{Task: &a.search.Tree().Task, Player: a.Player, Log: log, Replies: e.replies, Policy: e.Policy, Count: a.count}
+	return Access{Task: &a.search.Tree().Task, Player: a.Player, Log: log, Replies: e.replies, Policy: e.Policy, Count: a.count, Memory: a.memory}
 }

@@ -63,9 +63,9 @@ type Config struct {
 	// Credit is the advantage estimator. Fold has the rules that reward single turns around folds, or is nil.
 	Credit Credit
 	Fold   *shaping.FoldRules
-	// CreditState returns the state that the estimator has kept for a task; see [CreditCall].State. It can be nil, and
-	// is called from any goroutine.
-	CreditState func(rollout.Task) string
+	// Memory returns what earlier groups have left for a task that is being played. It can be nil, and is called from
+	// any goroutine.
+	Memory func(rollout.Task) Memory
 	// DropBy names the value by which the filter for zero-variance groups compares rollouts; see
 	// [credit.Options.DropBy].
 	DropBy string

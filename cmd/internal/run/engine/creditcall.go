@@ -2,7 +2,6 @@ package engine
 
 import (
 	"focus/dataset"
-	"focus/rollout"
 	"focus/search"
 )
 
@@ -10,11 +9,13 @@ import (
 type CreditCall struct {
 	Access
 	Tree *search.Tree
-	// State is what the estimator keeps for the task between its groups, or empty. The first training sequence of the
-	// group stores it.
+	// State is what the search and the estimator keep for the task between its groups, or empty. The first training
+	// sequence of the group stores it.
 	State string
 
-	tokens map[TurnPlace][]float64
+	// additions has [Written].Additions, which are stored and discarded together with State.
+	additions []dataset.SharedAddition
+	tokens    map[TurnPlace][]float64
 }
 
 // TurnPlace names a turn by its position on the edge into a node.
@@ -36,11 +37,12 @@ func (c *CreditCall) AddToTokens(at TurnPlace, share float64, numbers []float64)
 	}
 }
 
-// fill writes the estimator's state, and the advantages that it gave to single tokens, into the training
-// sequences of the group.
+// fill writes what the group leaves for later ones, and the advantages that the estimator gave to single tokens, into
+// the training sequences of the group.
 func (c *CreditCall) fill(rows []*dataset.Sample) {
 	if len(rows) > 0 {
 		rows[0].Info.CreditState = c.State
+		rows[0].Info.SharedAdditions = c.additions
 	}
 	for _, s := range rows {
 		if s.Advantages == nil || c.tokens == nil {
@@ -52,12 +54,4 @@ func (c *CreditCall) fill(rows []*dataset.Sample) {
 			}
 		}
 	}
-}
-
-// CreditStateOf returns the state that the estimator has kept for a task, or "".
-func (c *Config) CreditStateOf(t rollout.Task) string {
-	if c.CreditState == nil {
-		return ""
-	}
-	return c.CreditState(t)
 }

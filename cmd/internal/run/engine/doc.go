@@ -35,6 +35,8 @@
 //     that may have failed because of one is repeated, and no row or budget shows that.
 //  14. A try or a call of a reward during which the process stood still does not count, and is repeated in the same
 //     way (standstill.go). The log keeps no answer that the world gave after the standstill.
+//  15. The [Memory] of a group is the same in each of its tries. Its first row has what it leaves for later groups. If
+//     its search or its estimator fails, it leaves nothing.
 //
 // # Who waits or retries
 //

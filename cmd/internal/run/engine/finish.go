@@ -67,7 +67,9 @@ func slotsOf(t *search.Tree) int {
 func (e *engine) askCredit(ctx context.Context, a *openGroup) {
 	defer account.Begin(ctx, account.Methods).End()
 	t := a.search.Tree()
-	a.creditCall = CreditCall{Access: e.accessTo(a, e.Log.Answers(ctx, t.Task.Key(), "")), Tree: t, State: e.CreditStateOf(t.Task)}
+	a.creditCall = CreditCall{Access: e.accessTo(a, e.Log.Answers(ctx, t.Task.Key(), "")), Tree: t}
+	a.creditCall.State = cmp.Or(a.written.State, a.memory.State)
+	a.creditCall.additions = a.written.Additions
 	var broken error
 	ask := func(agent string, numbers credit.Tree) (credits *credit.Credit, _ error) {
 		r := retrier{limit: e.Retries, isFinal: isNoOutage}
@@ -87,7 +89,8 @@ func (e *engine) askCredit(ctx context.Context, a *openGroup) {
 	// The estimator has failed. The group keeps its rewards and the values of its nodes, but none of its training
 	// sequences is valid.
 	a.creditFailure = failureOf(ctx, broken, "credit")
-	// The estimator's state is discarded, because it may have succeeded for one agent before it failed for another.
+	// The estimator's state is discarded, because it may have succeeded for one agent before it failed for another. What
+	// the search has written goes with it, so that a group writes all or nothing.
 	a.creditCall = CreditCall{}
 	plain := credit.Estimator{Method: credit.Chain{Base: credit.BaseDrGRPO}, Options: credit.DefaultOptions()}
 	ask = func(_ string, numbers credit.Tree) (*credit.Credit, error) { return plain.Estimate(numbers) }

@@ -51,6 +51,9 @@ type openGroup struct {
 	planner    planner
 	tries      planTries
 	hasFailure bool
+	// memory is what earlier groups have left for this one. written is what its search leaves for later ones.
+	memory  Memory
+	written Written
 	// results counts the good and the failed results of the group; see [Group].Results.
 	results Results
 	// converted is the finished tree with its advantages, unless convertErr is set. If the estimator has failed,
@@ -91,6 +94,7 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 		return
 	}
 	a := &openGroup{source: from, search: s, count: e.Count.Begin(task.Source), neverScored: e.NeverScored != nil && e.NeverScored(task)}
+	a.memory = e.MemoryOf(task)
 	e.open[a] = true
 	e.admitted++
 	a.number = e.admitted
@@ -173,6 +177,12 @@ func (e *engine) advance(ctx context.Context, a *openGroup) {
 	}
 	if a.planner != nil {
 		a.planner.Finish()
+		var err error
+		a.written, err = a.planner.Written()
+		if err != nil {
+			e.failWhole(ctx, a, failureOf(ctx, err, "search"))
+			return
+		}
 		a.breaker.Searches.succeed(1)
 		a.results.Searches.succeed(1)
 	}

@@ -33,6 +33,8 @@ type planner interface {
 	// Neither waits.
 	Finish()
 	Close()
+	// Written returns what the search leaves for later groups. Call it after Finish. An error fails the search.
+	Written() (Written, error)
 }
 
 // planTries counts the retries and the restarts of a task's search, over all trees that were begun for the task.
@@ -161,6 +163,7 @@ func (e *engine) failWhole(ctx context.Context, old *openGroup, f *rollout.Failu
 		return
 	}
 	a := &openGroup{source: old.source, search: s, planner: old.planner, count: e.Count.Begin(tree.Task.Source), neverScored: old.neverScored}
+	a.memory = old.memory
 	a.count.Failure(tree.Task, f)
 	a.count.Rollout(end, f)
 	e.recordResult(a, &a.breaker.Searches, &a.results.Searches, f)

@@ -38,6 +38,9 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 	if errSearch == nil && KindOf(&r.Estimators, c.Credit).ForCritic {
 		errSearch = c.Search.Under(a.checkForCritic(KindOf(&r.Strategies, c.Search)))
 	}
+	if own := method.OwnSearchOf(a.Strategy); own != nil && errCredit == nil {
+		own.ShareState(a.Estimate.Method)
+	}
 	if c.Value.Given() {
 		a.Values, errValue = r.Values.Build(*d, c.Value)
 		keys, err := r.Values.JSON(c.Value)
@@ -98,6 +101,17 @@ func (a *Algorithm) credit(sources Sources) engine.Credit {
 
 // CreditKeepsState reports whether the advantages of a group depend on the earlier groups of its task.
 func (a *Algorithm) CreditKeepsState() bool { return method.KeepsState(a.Estimate.Method) }
+
+// SearchMemory says what the search reads of earlier groups.
+func (a *Algorithm) SearchMemory() method.SearchMemory {
+	if own := method.OwnSearchOf(a.Strategy); own != nil {
+		return own.Memory()
+	}
+	return method.SearchMemory{}
+}
+
+// KeepsState reports whether the search or the estimator keeps a state for each task.
+func (a *Algorithm) KeepsState() bool { return a.CreditKeepsState() || a.SearchMemory().State }
 
 // madeUpStart returns the root of the made-up trees on which a search is tried before the job starts.
 func (a *Algorithm) madeUpStart(from *Source) search.Checkpoint {

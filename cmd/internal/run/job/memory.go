@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/order"
+	"focus/cmd/internal/run/shared"
 	"focus/cmd/internal/run/starts"
 	"focus/dataset"
 	"focus/rollout"
@@ -20,15 +21,15 @@ import (
 const maxDeferred = 1024
 
 // memoryFeed gives the engine its tasks, and remembers the earlier groups of each task. With that it leaves tasks with
-// zero variance out of some epochs, moves the starts of a reverse curriculum, and keeps the state of the advantage
-// estimator for each task. It decides on a task's next epoch only after the last group of that task was written, so the
-// run does not depend on timing. The memory is not stored: a resumed run rebuilds it from its training sequences.
+// zero variance out of some epochs, moves the starts of a reverse curriculum, and keeps the state of each task and the
+// numbers that the searches share. A group begins only after the groups that it depends on were written, so the run
+// does not depend on timing. The memory is not stored: a resumed run rebuilds it from its training sequences.
 type memoryFeed struct {
 	*feed
 	rested *atomic.Int64
 	// before has the outcome of each group that was written before the run was resumed.
 	before   map[rollout.TreeID]Outcome
-	deferred []order.Pick
+	deferred []placedPick
 	ended    chan struct{}
 
 	mu      sync.Mutex
@@ -41,18 +42,28 @@ type memoryFeed struct {
 	// unscored has the tasks that got no reward in any epoch so far.
 	unscored map[order.Place]bool
 	credits  map[order.Place]string
+	// shared is nil unless the search reads the numbers that all tasks share.
+	shared *shared.Lagged
+}
+
+// placedPick is a pick with its turn among the groups that share numbers. It gets that turn when the order gives it, so
+// later tasks that pass it do not change what it sees.
+type placedPick struct {
+	order.Pick
+	turn shared.Turn
 }
 
 // startedTask is one epoch of a task that is being played, with its start in the reverse curriculum.
 type startedTask struct {
-	order.Pick
+	placedPick
 	start starts.Visit
 }
 
 // withMemory wraps a feed in a [memoryFeed] that knows the groups which the run has written. If no task of the job
 // depends on its earlier groups, it returns the feed as it is.
 func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) {
-	if !slices.ContainsFunc(f.order.Sources(), dependsOnEarlierGroups) {
+	shares := r.live.Algorithm.SearchMemory().Shared
+	if !shares && !slices.ContainsFunc(f.order.Sources(), dependsOnEarlierGroups) {
 		return f, nil
 	}
 	run, err := dataset.Read(r.Out)
@@ -71,6 +82,9 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 		handedBack: map[order.Place]bool{},
 		credits:    map[order.Place]string{},
 		unscored:   map[order.Place]bool{},
+	}
+	if shares {
+		r.memory.shared = &shared.Lagged{}
 	}
 	var last *dataset.Sample
 	for s, err := range run.Samples() {
@@ -108,9 +122,10 @@ func dependsOnEarlierGroups(s order.Source) bool { return s.MaxRest > 0 || s.Sta
 type Outcome struct {
 	order.Outcome
 	Start starts.Result
-	// CreditState is the new state of the advantage estimator for the task. It is empty if the group has not changed
-	// that state.
+	// CreditState is the new state of the task. It is empty if the group has not changed that state.
 	CreditState string
+	// Additions has what the search has added to the numbers that all tasks share.
+	Additions []dataset.SharedAddition
 }
 
 // Learn moves the start of the task in the reverse curriculum, and returns what the order of tasks must know of the
@@ -132,6 +147,7 @@ func (ss Sources) OutcomeOf(g engine.Group) (o Outcome) {
 func outcomeWithRow(o Outcome, s *dataset.Sample, start starts.Config) Outcome {
 	o.Start = o.Start.With(s, start)
 	o.CreditState = cmp.Or(o.CreditState, s.Info.CreditState)
+	o.Additions = append(o.Additions, s.Info.SharedAdditions...)
 	// A rollout with a fold has several training sequences, and counts once. Probes and rollouts that the advantage
 	// estimator leaves out are not trained, so they do not show whether the task teaches anything.
 	trained := s.Kind != dataset.KindProbe && s.Info.Invalid != dataset.InvalidOverlong && s.Info.Invalid != dataset.InvalidMasked
@@ -144,13 +160,13 @@ func outcomeWithRow(o Outcome, s *dataset.Sample, start starts.Config) Outcome {
 
 func (m *memoryFeed) Next(ctx context.Context) (rollout.Task, error) {
 	for ctx.Err() == nil {
-		p, ok := m.pick()
+		p, ok, waits := m.pick()
 		switch {
 		case ok:
 			if t, playable, err := m.begin(ctx, p); playable || err != nil {
 				return t, err
 			}
-		case len(m.deferred) == 0:
+		case !waits:
 			return rollout.Task{}, m.end()
 		default:
 			select {
@@ -163,14 +179,14 @@ func (m *memoryFeed) Next(ctx context.Context) (rollout.Task, error) {
 }
 
 // pick returns the next task in the order that is neither being played in an earlier epoch nor left out for zero
-// variance.
-func (m *memoryFeed) pick() (order.Pick, bool) {
+// variance. If there is none, waits says that the end of a group that is being played may bring one.
+func (m *memoryFeed) pick() (_ placedPick, ok, waits bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i := 0; i < maxDeferred && (i < len(m.deferred) || m.left > 0); {
-		if i == len(m.deferred) {
-			m.deferred = append(m.deferred, m.order.Next())
-			m.left--
+		if i == len(m.deferred) && !m.deferNext() {
+			// If nothing is being played, the missing group was handed back. All that see it are left for a resumed run.
+			return placedPick{}, false, len(m.playing) > 0
 		}
 		p := m.deferred[i]
 		// The group of epoch 1 decides whether the task is played in epoch 2. So the task waits for that group, and
@@ -182,19 +198,43 @@ func (m *memoryFeed) pick() (order.Pick, bool) {
 		m.deferred = slices.Delete(m.deferred, i, i+1)
 		switch {
 		case m.handedBack[p.Place()]: // a resumed run plays this epoch, after the group that it depends on
-		case m.memory.Rests(p):
+		case m.memory.Rests(p.Pick):
 			m.rested.Add(1)
+			m.endTurn(p, nil)
 		default:
-			return p, true
+			return p, true, false
 		}
 	}
-	return order.Pick{}, false
+	return placedPick{}, false, len(m.deferred) > 0
+}
+
+// deferNext appends the next pick of the order to the deferred ones. It reports false if that pick must see the
+// additions of a group that is not written yet. The caller holds mu.
+func (m *memoryFeed) deferNext() bool {
+	var turn shared.Turn
+	if m.shared != nil {
+		var ok bool
+		turn, ok = m.shared.Begin()
+		if !ok {
+			return false
+		}
+	}
+	m.deferred = append(m.deferred, placedPick{m.order.Next(), turn})
+	m.left--
+	return true
+}
+
+// endTurn gives later groups the additions of a pick. The caller holds mu.
+func (m *memoryFeed) endTurn(p placedPick, additions []dataset.SharedAddition) {
+	if m.shared != nil {
+		m.shared.End(p.turn, additions)
+	}
 }
 
 // begin returns the task that the order has picked, and notes that it is being played. If the group of that task is
 // written already, the memory learns from the stored group instead.
-func (m *memoryFeed) begin(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
-	t, playable, err = m.task(ctx, p)
+func (m *memoryFeed) begin(ctx context.Context, p placedPick) (t rollout.Task, playable bool, err error) {
+	t, playable, err = m.task(ctx, p.Pick)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	plan := m.sources[p.Source].Plan
@@ -206,6 +246,8 @@ func (m *memoryFeed) begin(ctx context.Context, p order.Pick) (t rollout.Task, p
 	case dependsOnEarlierGroups(m.order.Sources()[p.Source]):
 		m.playing[t.Key()] = v
 		m.inFlight[p.Place()] = true
+	case m.shared != nil:
+		m.playing[t.Key()] = v
 	}
 	return t, playable, err
 }
@@ -213,6 +255,7 @@ func (m *memoryFeed) begin(ctx context.Context, p order.Pick) (t rollout.Task, p
 // learn adds the outcome of a task's group to the memory. The caller holds mu.
 func (m *memoryFeed) learn(p startedTask, o Outcome) {
 	m.memory.Learn(p.Pick, o.Learn(p.start))
+	m.endTurn(p.placedPick, o.Additions)
 	if o.CreditState != "" {
 		m.credits[p.Place()] = o.CreditState
 	}
@@ -233,12 +276,12 @@ func (m *memoryFeed) neverScored(t rollout.Task) bool {
 	return ok && m.unscored[p.Place()]
 }
 
-// creditState returns the state that the advantage estimator has kept from the earlier groups of a task that is being
-// played.
-func (m *memoryFeed) creditState(t rollout.Task) string {
+// memoryOf is [engine.Config.Memory].
+func (m *memoryFeed) memoryOf(t rollout.Task) engine.Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.credits[m.playing[t.Key()].Place()]
+	p := m.playing[t.Key()]
+	return engine.Memory{State: m.credits[p.Place()], Shared: p.turn.Seen}
 }
 
 // wrote adds a group to the memory before the group is safely on disk. Groups reach the disk in the order in which they

@@ -51,7 +51,7 @@ func (Batch) play(ctx context.Context, r *running, f *feed, c engine.Config) (co
 	}
 	if r.memory != nil {
 		c.NeverScored = r.memory.neverScored
-		c.CreditState = r.memory.creditState
+		c.Memory = r.memory.memoryOf
 	}
 	err = r.runEngine(ctx, c, tasks, r)
 	skipped, _ := f.skipped.Count()

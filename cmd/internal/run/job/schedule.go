@@ -40,7 +40,7 @@ func (sc *Schedule) Order() *order.Order {
 	for i, s := range sc.sources {
 		t := s.Plan.Config.Tasks
 		sources[i] = order.Source{Name: s.Plan.Source, Rows: s.Tasks.Len(), Epochs: t.epochs(), Shuffle: t.Shuffle, MaxRest: t.MaxRest, Starts: t.Start.On()}
-		sources[i].Credits = sc.algorithm.CreditKeepsState()
+		sources[i].Credits = sc.algorithm.KeepsState()
 		if mix := sc.plan.Config.Mix; len(mix) > 0 && mix[i].Weight != nil {
 			sources[i].Weight = *mix[i].Weight
 		}

@@ -3,7 +3,6 @@ package method
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,12 +38,11 @@ type creditTerm struct {
 // Estimate computes the advantages of a group with an estimator that is written in Python or has Python terms. It
 // writes the estimator's new state and its advantages for single tokens into the argument to.
 func Estimate(ctx context.Context, e credit.Estimator, to *engine.CreditCall, g Group, numbers credit.Tree) (*credit.Credit, error) {
-	c := &creditCall{Group: g, with: to.Access, states: map[string]json.RawMessage{}}
-	if to.State != "" {
-		if err := json.Unmarshal([]byte(to.State), &c.states); err != nil {
-			return nil, fmt.Errorf("read the state of the credit: %w", err)
-		}
+	states, err := partsOfState(to.State)
+	if err != nil {
+		return nil, err
 	}
+	c := &creditCall{Group: g, with: to.Access, states: states}
 	e.Method = c.bind(ctx, e.Method, 1)
 	worth, err := e.Estimate(numbers)
 	if err != nil {

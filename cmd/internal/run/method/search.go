@@ -20,6 +20,8 @@ type Search struct {
 	budget search.Cost
 	// planned is the declaration `planned_rollouts`, or 0.
 	planned int
+	memory  SearchMemory
+	stateKey
 }
 
 // searchReads says whether the code of a Python search may read the reward and the value of a node.
@@ -35,6 +37,7 @@ type searchReads struct {
 // searchDefinition is the Python worker's description of a search. Planned is the declaration `planned_rollouts`, or 0.
 type searchDefinition struct {
 	searchReads
+	SearchMemory
 	Planned int
 }
 
@@ -48,6 +51,7 @@ func (j *Job) NewSearch(ctx context.Context, c Config, budget search.Cost) (s *S
 	}
 	s.reads = about.searchReads
 	s.planned = about.Planned
+	s.memory = about.SearchMemory
 	if limit := s.Strategy().Budget; limit != budget {
 		s.say(fmt.Sprintf("each tree may have up to %d rollouts; search.budget changes that limit", limit.Leaves))
 	}
@@ -86,6 +90,9 @@ func (s *Search) Traits() search.Traits { return s.declared().Traits() }
 
 // ReadsRewards reports whether the user's search gets the rewards of nodes. If not, they are never sent to Python.
 func (s *Search) ReadsRewards() bool { return s.reads.Reward }
+
+// Memory says which of the parameters `state` and `shared` the user's search has.
+func (s *Search) Memory() SearchMemory { return s.memory }
 
 // PreferWholeGroups withholds rewards from the search if only other code in its file, such as an estimator, names
 // `reward`. If the search reads a reward after all, it gets an error that names the declaration. Call it before the

@@ -20,6 +20,7 @@ type funcSearch struct {
 	own search.Func
 	// allocator is own, or the user's wrapper of it.
 	allocator search.Allocator
+	stateKey
 }
 
 // AdoptFunc wraps the allocator of s so that the engine can run it, if that allocator is or embeds a [search.Func].
@@ -51,6 +52,10 @@ func (s *funcSearch) Traits() search.Traits { return s.allocator.Traits() }
 
 func (s *funcSearch) ReadsRewards() bool { return s.own.ReadsRewards }
 
+func (s *funcSearch) Memory() SearchMemory {
+	return SearchMemory{State: s.own.UsesState, Shared: s.own.UsesShared}
+}
+
 func (s *funcSearch) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
 	return s.rehearseSearch(ctx, player, tree, start)
 }
@@ -75,6 +80,9 @@ type funcPlanner struct {
 	with engine.Access
 	// asked is the state of the search's questions between rounds.
 	asked progress
+	// written is what the latest call of the search's function has left for later groups, unless writeErr is set.
+	written  engine.Written
+	writeErr error
 	// hasMadeUp says that the search function has been given made-up data in the check at the start.
 	isRehearsal, hasMadeUp bool
 }
@@ -87,7 +95,7 @@ func (p *funcPlanner) beginRehearsal() { p.isRehearsal = true }
 
 func (p *funcPlanner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
 	p.with = with
-	can := search.Abilities{MaxTurns: turns, Text: p.of.job.textOf, Ask: p.ask, Score: p.score}
+	can := search.Abilities{MaxTurns: turns, Text: p.of.job.textOf, Ask: p.ask, Score: p.score, Remember: p.remember}
 	if p.isRehearsal {
 		can.Text = func([]rollout.TokenID) string { return madeUp }
 	}

@@ -9,8 +9,9 @@ import (
 	"strconv"
 
 	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/shared"
+	"focus/dataset"
 	"focus/internal/notice"
-	"focus/internal/replies"
 	"focus/rollout"
 	"focus/search"
 )
@@ -21,6 +22,9 @@ type searchInput struct {
 	Seed      int64           `json:"seed"`
 	Rewards   bool            `json:"rewards"`
 	Rehearsal bool            `json:"rehearsal"`
+	// State and Shared are the search's parameters of these names. They are empty if no earlier group has written them.
+	State  json.RawMessage `json:"state,omitempty"`
+	Shared shared.Values   `json:"shared,omitempty"`
 }
 
 // expandCall is a call of t.expand. Python has already left out the nodes whose rollouts have ended.
@@ -38,6 +42,11 @@ type searchReport struct {
 	Read    bool
 	Unheld  []search.NodeID
 	Ignored []string
+	// State is the JSON of `state`, if it has changed since the last step. Changes is as in [scorerResult].
+	State   string
+	Changes []string
+	// Additions has the calls of shared.add since the last step.
+	Additions []dataset.SharedAddition
 }
 
 // searchResult is the result of a Python search. Answer is the node that the search has returned, or else the root.
@@ -79,6 +88,11 @@ type planner struct {
 	// the last round added to released.
 	released   map[search.NodeID]bool
 	leftBehind []*search.Node
+	// stateBefore is the state of the task before the group. newState is the search's part after its last change, and
+	// additions has its calls of shared.add so far.
+	stateBefore string
+	newState    json.RawMessage
+	additions   []dataset.SharedAddition
 
 	isRehearsal, hasDiverged bool
 	// hasUnscored says that a search that reads rewards was given a node that has failed or has no reward.
@@ -99,9 +113,9 @@ func (p *planner) LeftBehind() []*search.Node { return p.leftBehind }
 // to expand, which is 0 if the round has only questions and scores.
 func (p *planner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
 	if p.dialogue == nil {
-		p.dialogue = p.newDialogue(with.Log)
+		p.dialogue, err = p.newDialogue(with)
 	}
-	if p.unserved == nil {
+	if err == nil && p.unserved == nil {
 		err = p.nextStep(ctx)
 	}
 	if err == nil {
@@ -135,13 +149,39 @@ func (p *planner) nextStep(ctx context.Context) error {
 	return err
 }
 
-func (p *planner) newDialogue(log *replies.Answers) *dialogue {
+func (p *planner) newDialogue(with engine.Access) (*dialogue, error) {
 	task := &p.tree.Task
 	seed := rollout.DeriveSeed("search", strconv.FormatInt(p.job.Seed, 10), string(task.Key()))
 	seedText := strconv.FormatInt(seed, 10)
 	// t.random gets a seed of its own, or it would give the same numbers as Python's module random.
 	input := searchInput{Row: rowOf(task), Seed: rollout.DeriveSeed("t.random", seedText), Rewards: p.ReadsRewards(), Rehearsal: p.isRehearsal}
-	return &dialogue{function: p.function, task: task, seed: seed, input: input, log: log, key: log.DecisionKey(p.version, seedText, digestOf(input.Row))}
+	given := []string{seedText, digestOf(input.Row)}
+	if p.memory != (SearchMemory{}) {
+		remembered, err := p.addMemory(&input, with.Memory)
+		if err != nil {
+			return nil, err
+		}
+		// The logged steps of a search that has seen another memory must not be taken for those of this one.
+		given = append(given, remembered)
+	}
+	return &dialogue{function: p.function, task: task, seed: seed, input: input, log: with.Log, key: with.Log.DecisionKey(p.version, given...)}, nil
+}
+
+// addMemory adds the parts of a group's memory that the search reads to its input, and returns their hash.
+func (p *planner) addMemory(input *searchInput, m engine.Memory) (digest string, err error) {
+	p.stateBefore = m.State
+	input.Shared = m.Shared
+	if p.memory.State {
+		input.State, err = p.stateKey.read(m.State)
+	}
+	values, errValues := json.Marshal(input.Shared)
+	return digestOf(input.State, values), errors.Join(err, errValues)
+}
+
+// Written returns what the search has written up to its last step.
+func (p *planner) Written() (engine.Written, error) {
+	state, err := p.stateKey.replace(p.stateBefore, p.newState)
+	return engine.Written{State: state, Additions: p.additions}, err
 }
 
 // take reads a step of the search: it queues the expansions that the step asks for, or ends the search if the function
@@ -169,6 +209,11 @@ func (p *planner) take(s step) error {
 			p.warn(notice.MethodIgnored, text)
 		}
 	}
+	p.warnOfChanges(report.Changes)
+	if report.State != "" {
+		p.newState = json.RawMessage(report.State)
+	}
+	p.additions = append(p.additions, report.Additions...)
 	if report.Read {
 		p.MarkRead()
 	}

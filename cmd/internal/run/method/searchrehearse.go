@@ -6,6 +6,7 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/rollout"
 	"focus/search"
+	"focus/search/credit"
 )
 
 // rehearsedRounds limits the rounds of a search in the check at the start, because some searches only end when their
@@ -22,6 +23,9 @@ const (
 // OwnSearch is the allocator of a search that a user has written as one function, in Python or in Go.
 type OwnSearch interface {
 	ReadsRewards() bool
+	Memory() SearchMemory
+	// ShareState gives the search the same state of each task as the estimator m. Call it before the first tree.
+	ShareState(m credit.Method)
 	// Rehearse checks the search at the start: it runs the first rounds with made-up turns after start. tree must be a
 	// new search of this allocator.
 	Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error

@@ -32,7 +32,7 @@ type Source struct {
 	MaxRest int
 	// Starts says that the start of a task depends on its earlier groups.
 	Starts bool
-	// Credits says the same of its credit.
+	// Credits says the same of the state that its search or its estimator keeps.
 	Credits bool
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/starts"
 	"focus/rollout"
 )
@@ -149,7 +150,7 @@ func (s *Session) isGivenUp(g *group) bool {
 
 // awaitCreditState waits for the earlier group of a task. If both began with one state, the change of one would be lost.
 func (s *Session) awaitCreditState(ctx context.Context, g *group, task *rollout.Task) error {
-	if !s.run.Algorithm.CreditKeepsState() {
+	if !s.run.Algorithm.KeepsState() {
 		return nil
 	}
 	return s.await(ctx, func() bool {
@@ -161,12 +162,16 @@ func (s *Session) awaitCreditState(ctx context.Context, g *group, task *rollout.
 	})
 }
 
-// creditState is [engine.Config.CreditState].
-func (s *Session) creditState(t rollout.Task) string {
+// memoryOf is [engine.Config.Memory].
+func (s *Session) memoryOf(t rollout.Task) (m engine.Memory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if g := s.playing[t.Key()]; g != nil && g.credit != nil {
-		return g.credit.before
+	g := s.playing[t.Key()]
+	if g == nil {
+		return m
 	}
-	return ""
+	if g.credit != nil {
+		m.State = g.credit.before
+	}
+	return m
 }

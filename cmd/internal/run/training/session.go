@@ -187,7 +187,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 		return err
 	}
 	c.Policy = job.Pausable(c.Policy)
-	c.CreditState = s.creditState
+	c.Memory = s.memoryOf
 	c.Streamed = s.isAcrossUpdates
 	c.Demand = func() engine.Demand { return engine.Demand{Groups: int(s.asked.Load() + s.lastSize.Load())} }
 	ofRun := c.Sample
