@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -43,7 +44,10 @@ type rival struct {
 // BenchmarkGain gives the noise times the tokens of groups of 8 with rloo, divided by that of a method. Above 1, the
 // method wins. Each iteration is a job that begins with an empty memory. bench/gradients/README.md has the results.
 func BenchmarkGain(b *testing.B) {
-	for _, r := range []rival{{name: "pairs", setting: pairs(5, 4)}} {
+	for _, r := range []rival{
+		{name: "planned_fork", setting: plannedFork(b, "")},
+		{name: "pairs", setting: pairs(5, 4)},
+	} {
 		for _, f := range families() {
 			if r.stops && !f.seen {
 				continue
@@ -154,10 +158,12 @@ func (s setting) playPool(t testing.TB, p pool, seed int) *dataset.Run {
 	text := fmt.Sprintf("policy: tabular\nenv: referee\nseed: %d\ntasks: {count: %d}\n%s", seed, len(p), s.keys)
 	if s.python != "" {
 		slowtest.NeedPython(t)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "method.py"), []byte(s.python), 0o600))
+		path := filepath.Join(dir, "method.py")
+		require.NoError(t, os.WriteFile(path, []byte(s.python), 0o600))
+		text = strings.ReplaceAll(text, "method.py", fmt.Sprintf("%q", path))
 		text += "\npython: {workers: 1, limit: 10m}"
 	}
-	plan, err := job.Parse(r, filepath.Join(dir, "job.yaml"), []byte(text), nil)
+	plan, err := job.Parse(r, "job.yaml", []byte(text), nil)
 	require.NoError(t, err, text)
 	plan.Notice = io.Discard
 	out := filepath.Join(dir, "run")

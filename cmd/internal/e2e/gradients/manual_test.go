@@ -20,7 +20,7 @@ const (
 	tablePage  = "docs/reference/gradients.md"
 )
 
-func readPage(t *testing.T, page string) string {
+func readPage(t testing.TB, page string) string {
 	text, err := fs.ReadFile(os.DirFS(repository), page)
 	require.NoError(t, err)
 	return string(text)
