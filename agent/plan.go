@@ -35,16 +35,40 @@ type plan struct {
 	position, tokens int
 	// from is the input that the manager had when it made the plan, without the agent and the session.
 	from contexts.Compaction
+	// replacesLost says that a rewrite has ended the previous plan.
+	replacesLost bool
 }
 
-// planOf returns the fold that is planned for a rollout. It is nil if there is none, or if the context has been
-// rewritten since.
-func planOf(s *rollout.State) *plan {
+// maskedEffect is the [rollout.Rewrite].Effect of a manager that only puts placeholders in the place of observations.
+const maskedEffect = "masked"
+
+// currentPlan returns the fold that is planned for the rollout, or nil.
+//
+// A plan outlasts masking, which moves no message, and removes only what the model has read. Any other rewrite ends
+// the plan, because it may have removed something that the notes must not have.
+func (st *step) currentPlan() *plan {
+	s := st.state
 	p := branchdata.Get[*plan](s)
-	if p == nil || p.from.Rollout.ContextVersion != s.ContextVersion {
+	if p == nil || p.from.Rollout.ContextVersion == s.ContextVersion {
+		return p
+	}
+	if st.agent.cfg.Legacy.MaskingEndsPlan {
+		return nil
+	}
+	maskings := 0
+	for i := p.from.Rollout.Rewrites.Len(); i < s.Rewrites.Len() && s.Rewrites.At(i).Effect == maskedEffect; i++ {
+		maskings++
+	}
+	if p.from.Rollout.ContextVersion+maskings != s.ContextVersion {
 		return nil
 	}
 	return p
+}
+
+// isWorthSending reports whether the request for the notes should start in the background now. A manager that rewrites
+// before each reply ends each plan. So after a plan was lost, the next one must first outlast a reply.
+func (p *plan) isWorthSending(s *rollout.State) bool {
+	return !p.replacesLost || s.TurnsTaken() > p.from.Rollout.TurnsTaken()
 }
 
 // planAhead runs before each request for the task. It asks the context managers to plan a fold if none is planned, and
@@ -57,7 +81,7 @@ func (st *step) planAhead(ctx context.Context) error {
 	}
 	// No fold is planned before the final answer or the last reply, because no later prompt would have its notes.
 	mayFold := !st.wantsAnswer() && st.replies() > 1
-	if mayFold && !st.exact && planOf(st.state) == nil {
+	if mayFold && !st.exact && st.currentPlan() == nil {
 		if err := st.makePlan(ctx); err != nil {
 			return fmt.Errorf("plan a compaction of task %s, branch %q: %w", st.state.Task.ID, st.state.Branch, err)
 		}
@@ -79,6 +103,7 @@ func (st *step) makePlan(ctx context.Context) error {
 		}
 		// A plan keeps the state from which it was made. So the stale plan is removed first, or each plan would keep
 		// all earlier ones in memory.
+		replacesLost := branchdata.Get[*plan](st.state) != nil
 		st.setPlan(nil)
 		c := st.compaction(&m, contexts.ReasonThreshold)
 		made, err := m.planner.Plan(ctx, *c)
@@ -91,7 +116,7 @@ func (st *step) makePlan(ctx context.Context) error {
 		c.Agent, c.Asked = nil, nil
 		c.State, c.Workspace = nil, nil
 		c.Rollout.Env, c.Rollout.Workspace = nil, nil
-		st.setPlan(&plan{Plan: made, position: m.position, tokens: tokens, from: *c})
+		st.setPlan(&plan{Plan: made, position: m.position, tokens: tokens, from: *c, replacesLost: replacesLost})
 		return nil
 	}
 	return nil
@@ -111,7 +136,7 @@ func (b *budget) holdsNotes(tokens int) bool {
 // planNeedsTokens reports whether the next reply could use tokens that are reserved for a manager's planned notes. The
 // fold is then due, whatever its trigger says. That frees the tokens that the notes have not used, and cuts no reply.
 func (st *step) planNeedsTokens(m *compactor) bool {
-	p := planOf(st.state)
+	p := st.currentPlan()
 	return p != nil && p.position == m.position && st.holdsNotes(p.tokens) && !st.sparesNotes(p.tokens)
 }
 
@@ -120,7 +145,7 @@ func (st *step) planNeedsTokens(m *compactor) bool {
 //
 //go:noinline
 func (st *step) offerPlan(m *compactor, c *contexts.Compaction) {
-	p := planOf(st.state)
+	p := st.currentPlan()
 	if p == nil || p.position != m.position {
 		return
 	}
@@ -133,23 +158,36 @@ func (st *step) offerPlan(m *compactor, c *contexts.Compaction) {
 		return
 	}
 	own := p.compactionFor(a, st.state.Branch)
-	since := c.Messages[len(p.from.Messages):]
+	now := c.Messages
 	c.Planned = func(ctx context.Context) (contexts.Result, error) {
 		res, err := a.prefetch.result(ctx, p, own)
 		if err != nil {
 			return contexts.Result{}, err
 		}
-		res.Messages = slices.Concat(res.Messages, since)
+		// The messages that the plan keeps are taken as they are now, so that a masked result does not come back.
+		kept := commonEnd(res.Messages, p.from.Messages)
+		res.Messages = slices.Concat(res.Messages[:len(res.Messages)-kept], now[len(p.from.Messages)-kept:])
 		return res, nil
 	}
 }
 
-// isContinuedBy reports whether a conversation begins with the messages from which the plan was made. A
-// manager's RecordReply or Apply can have edited a message without a new context version, and the result
-// of the plan would undo that.
+// commonEnd counts the last messages that two conversations have in common.
+func commonEnd(a, b []rollout.Message) int {
+	n := 0
+	for n < min(len(a), len(b)) && content.Same(a[len(a)-1-n], b[len(b)-1-n]) {
+		n++
+	}
+	return n
+}
+
+// isContinuedBy reports whether a conversation begins with the messages from which the plan was made, masked or
+// not. A manager's RecordReply or Apply can have edited a message without a new context version, and the notes would
+// have the old text.
 func (p *plan) isContinuedBy(messages []rollout.Message) bool {
 	n := len(p.from.Messages)
-	return n <= len(messages) && slices.EqualFunc(messages[:n], p.from.Messages, content.Same)
+	return n <= len(messages) && slices.EqualFunc(messages[:n], p.from.Messages, func(now, then rollout.Message) bool {
+		return content.Same(now, then) || now.Masked && now.Role == then.Role && now.ToolCallID == then.ToolCallID
+	})
 }
 
 // compactionFor returns the input with which a branch asks the policy for the planned notes.

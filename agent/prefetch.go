@@ -55,12 +55,12 @@ func (a *Agent) reachesFolds(e *Expansion) bool {
 
 // follow starts the background request for the rollout's current plan, and cancels the request of an older plan.
 func (f *prefetcher) follow(st *step) {
-	p := planOf(st.state)
+	p := st.currentPlan()
 	if f == nil || f.request != nil && f.request.plan == p {
 		return
 	}
 	f.cancel()
-	if p == nil {
+	if p == nil || !p.isWorthSending(st.state) {
 		return
 	}
 	// The rollout does not wait for this request, so its time must not count for the rollout.

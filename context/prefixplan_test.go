@@ -468,24 +468,23 @@ func TestBackgroundTokensAreChecked(t *testing.T) {
 
 // The model's own count is the oracle.
 func TestEachSampledTokenIsInTheRolloutOrReportedAsUnused(t *testing.T) {
-	masks := contexts.MaskConfig{Trigger: contexts.Turns{Every: 1}, Keep: new(7)}
 	for name, c := range map[string]struct {
 		model               *pager
-		masks               bool
+		drops               bool
 		finished, cancelled bool
 	}{
 		"the rollout ends first":   {model: &pager{pages: 8}, finished: true},
 		"unusable notes":           {model: &pager{pages: 8, unusable: true}, finished: true},
 		"some are used":            {model: &pager{pages: 17}, finished: true},
-		"masking drops each plan":  {model: &pager{pages: 12}, masks: true, finished: true},
+		"a rewrite ends the plan":  {model: &pager{pages: 12}, drops: true, finished: true},
 		"the request is cancelled": {model: &pager{pages: 8, onSummary: taking(time.Hour)}, cancelled: true},
 		"none is asked for":        {model: &pager{pages: 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				managers := []contexts.Manager{prefix(t, early())}
-				if c.masks {
-					managers = append(managers, mask(t, masks))
+				if c.drops {
+					managers = append(managers, recent(t, 2, contexts.PromptTokens{Max: 2600}))
 				}
 				var finished, cancelled, tokens int
 				count := func(turns []*rollout.Turn) {

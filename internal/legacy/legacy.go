@@ -159,4 +159,6 @@ type Behaviors struct {
 	NullReplacesDefault bool `json:"null_replaces_default,omitempty"`
 	// NotesRequestCutEvenly shortens the turns that stay after a fold no sooner than those that its notes replace.
 	NotesRequestCutEvenly bool `json:"notes_request_cut_evenly,omitempty"`
+	// MaskingEndsPlan plans a summary in the background again after each masking.
+	MaskingEndsPlan bool `json:"masking_ends_plan,omitempty"`
 }

@@ -112,6 +112,7 @@ class Behaviors(TypedDict):
     history_loses_opener: NotRequired[bool]
     null_replaces_default: NotRequired[bool]
     notes_request_cut_evenly: NotRequired[bool]
+    masking_ends_plan: NotRequired[bool]
 
 # env/python.columnAnswer, which Go reads.
 class ColumnAnswer(TypedDict):

@@ -82,6 +82,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.HistoryLosesOpener = true
 		b.NullReplacesDefault = true
 		b.NotesRequestCutEvenly = true
+		b.MaskingEndsPlan = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true
