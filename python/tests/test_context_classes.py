@@ -75,7 +75,7 @@ class KeysTest(unittest.TestCase):
         limited = Summarize()
         limited.max_tokens = 9
         for given, want in [
-            (type("Mine", (Summarize,), {"compact": print})(), "`compact` of this Mine"),
+            (type("Mine", (Summarize,), {"fold": print})(), "`fold` of this Mine"),
             (type("Mine", (Summarize,), {"trigger": Turns()}), "`trigger` of this Mine"),
             (type("Mine", (ContextTools,), {"schemas": print})(), "define `schemas` and `operation`"),
             (limited, "`max_tokens` of this Summarize"),

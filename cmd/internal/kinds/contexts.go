@@ -69,9 +69,10 @@ func (c pythonContextConfig) manager(r *job.Registry, d job.Deps) (contexts.Mana
 	}
 	keys := triggeredConfig[method.ManagerConfig]{c.ManagerConfig, c.Trigger}
 	return stepConfig{c.NoStep}.apply(keys.manager(r, d, func(own method.ManagerConfig, t contexts.Trigger) (contexts.Manager, error) {
+		own.Build = func(section string) (contexts.Manager, error) { return managerOfFile(r, d, own.Path, section) }
 		m, err := methods.NewManager(d.Context, own, t)
 		if section := method.BuiltInOf(m); section != "" {
-			return managerOfFile(r, d, own.Path, section)
+			return own.Build(section)
 		}
 		return m, err
 	}))

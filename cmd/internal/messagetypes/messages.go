@@ -85,6 +85,7 @@ func methodStub() stub {
 			"ConversationStart": {method + "start", goWrites},
 			"ManagerRequest":    {method + "managerRequest", goReads},
 			"WorkspaceAnswer":   {method + "workspaceAnswer", goWrites},
+			"BuiltInAnswer":     {method + "builtInAnswer", goWrites},
 			"ManagerResult":     {method + "managerResult", goReads},
 
 			"SearchDefinition": {method + "searchDefinition", goReads},

@@ -2,16 +2,50 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, ClassVar, Literal, NoReturn
+from collections.abc import Coroutine, Mapping, Sequence
+from typing import Any, ClassVar, Literal
 
-from .base import Agent, BranchPoints, Compaction, ContextManager, EveryDecision, Trigger
+from .base import Agent, BranchPoints, Compaction, CompactionResult, ContextManager, EveryDecision, Trigger
+
+EXTENSIONS = {
+    "compact",
+    "should_compact",
+    "initialize",
+    "check_policy",
+    "branch_points",
+    "max_tokens",
+    "final_answer",
+}
 
 
 class BuiltIn(ContextManager):
     """Keeps each key of its kind as an attribute. None stands for the job's default."""
 
     _kind: ClassVar[str]
+
+    def compact(self, c: Compaction, /) -> Any:
+        """Changes nothing. The `compact` of a subclass can await it."""
+        return _unchanged() if is_extended(type(self)) else None
+
+
+async def _unchanged() -> None:
+    return None
+
+
+def added_names(kind: type) -> list[str]:
+    """Returns the public names that a class has from the user's code."""
+    own = [base for base in kind.__mro__ if not base.__module__.startswith("focus_rollouts.")]
+    return [name for base in own for name in vars(base) if not name.startswith("_")]
+
+
+def has_own_tools(kind: type) -> bool:
+    """Says whether a class uses ContextTools only as the base of its own tools."""
+    return issubclass(kind, ContextTools) and "operation" in added_names(kind)
+
+
+def is_extended(kind: type) -> bool:
+    """Says whether a class adds to a built-in manager what only Python can run or read."""
+    return issubclass(kind, BuiltIn) and not has_own_tools(kind) and not EXTENSIONS.isdisjoint(added_names(kind))
 
 
 class AppendOnly(BuiltIn):
@@ -117,9 +151,13 @@ class Summarize(BuiltIn):
         self.max_folds = max_folds
         self.no_step = no_step
 
-    def compact(self, c: Compaction, /) -> NoReturn:
-        """Raises an error for any `c`, because only focus can run this fold."""
-        raise TypeError("Summarize runs in Go, so Python cannot call it: list it beside your manager, or use c.ask")
+    def compact(self, c: Compaction, /) -> Coroutine[Any, Any, CompactionResult]:
+        """Folds `c.messages`, whatever the trigger says. Await it. The notes are trained, also if you drop the result.
+
+        The result is a `CompactionResult`. If there is nothing to fold, it has the same messages and no `turns`.
+        Unusable notes raise `IncompleteCompactionError`.
+        """
+        return c._fold_by(self)
 
 
 class ContextTools(BuiltIn):

@@ -88,6 +88,22 @@ class Agent:
     """The same function as `Compaction.score`."""
 
 
+@dataclass(frozen=True)
+class PolicyTraits:
+    """What `check_policy` is told of the policy."""
+
+    kind: str
+    """The job's `policy.kind`."""
+    model: str
+    """The name of the model."""
+    context_length: int | None
+    """The most tokens of a prompt and its reply, or None if that is unknown."""
+    exact_tokens: bool
+    """Says that the policy takes and returns token ids, which `Compaction.write` and `open_ids` need."""
+    can_score: bool
+    """Says that the policy gives the logprobs of a text, which `Compaction.score` needs."""
+
+
 class Compaction(_Subscriptable, ABC):
     """What `compact` and a context tool are given. All of it is a copy, which the code may edit."""
 
@@ -119,6 +135,10 @@ class Compaction(_Subscriptable, ABC):
     def _fires(self, trigger: Trigger | None, prompt: Sequence[int]) -> bool:
         """focus overrides this, because only it can ask `Turns` and `StateCounter`."""
         return trigger is None or trigger.fires(prompt, self.state)
+
+    def _fold_by(self, manager: ContextManager) -> Coroutine[Any, Any, CompactionResult]:
+        """focus overrides this, because only it can run a built-in manager."""
+        raise TypeError("Summarize runs in Go, so its `compact` needs the `c` that focus has passed to yours")
 
     def write(self, text: str, *, instead_of: str = "") -> None:
         """Appends `text` to the open reply when `compact` has returned, or begins the next reply with it.
@@ -186,7 +206,7 @@ class CompactionResult(_Subscriptable):
     state: Any
     """The new value of `Compaction.state`."""
     turns: Sequence[Reply] = ()
-    """Replies of `Compaction.ask`. focus stores each one, whether it is here or not."""
+    """Replies of `Compaction.ask` or of a built-in manager. focus stores each one, whether it is here or not."""
 
 
 @dataclass(frozen=True)
@@ -314,6 +334,9 @@ class ContextManager(_Subscriptable):
     """Is `token_chunk` for `Segments`. focus does not read it."""
     manages_context: bool = True
     """Says that the manager may change the conversation. focus does not read it."""
+
+    def check_policy(self, policy: PolicyTraits, /) -> None:
+        """Raises an error if the manager cannot work with `policy`. That refuses the job before its first rollout."""
 
     async def initialize(self, rs: Compaction, agent: Agent, /) -> Compaction:
         """Fills `rs.state` before the first turn, and returns `rs`. `agent` cannot ask the policy here."""

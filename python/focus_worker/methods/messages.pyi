@@ -37,6 +37,21 @@ class AskRequest(TypedDict):
     results: NotRequired[Sequence[str] | None]
     within: NotRequired[Sequence[int] | None]
 
+# cmd/internal/run/method.builtInAnswer, which Go writes.
+class BuiltInAnswer(TypedDict):
+    head: int
+    messages: NotRequired[list[ChatMessage]]
+    tail: int
+    replies: NotRequired[list[AskAnswer]]
+    reasons: NotRequired[list[str]]
+    declined: NotRequired[bool]
+
+# cmd/internal/run/method.builtInCall, which Go reads.
+class BuiltInCall(TypedDict):
+    section: NotRequired[str]
+    messages: NotRequired[Sequence[MessageItem] | None]
+    count: NotRequired[int]
+
 # cmd/internal/run/method.definition.Triggers, which Go reads.
 class BuiltInTrigger(TypedDict):
     tokens: NotRequired[int]
@@ -206,11 +221,14 @@ class ManagerDefinition(TypedDict):
     surprises: NotRequired[Sequence[str] | None]
     hooks: NotRequired[ManagerHooks]
     built_in: NotRequired[str]
+    extends: NotRequired[str]
+    has_trigger: NotRequired[bool]
 
 # cmd/internal/run/method.hooks, which Go reads.
 class ManagerHooks(TypedDict):
     decides: NotRequired[bool]
     initializes: NotRequired[bool]
+    checks_policy: NotRequired[bool]
     branch_points: NotRequired[str]
 
 # cmd/internal/run/method.managerInput, which Go writes.
@@ -230,10 +248,12 @@ class ManagerInput(TypedDict):
     rehearsal: bool
     initialize: NotRequired[bool]
     fired: NotRequired[bool]
+    policy: NotRequired[PolicyTraits]
 
 # cmd/internal/run/method.managerRequest, which Go reads.
 class ManagerRequest(TypedDict):
     workspace: NotRequired[WorkspaceUse | None]
+    built_in: NotRequired[BuiltInCall | None]
     model: NotRequired[str]
 
 # cmd/internal/run/method.managerResult, which Go reads.
@@ -248,6 +268,7 @@ class ManagerResult(TypedDict):
     text: NotRequired[str]
     refused: NotRequired[bool]
     truncated: NotRequired[bool]
+    built_in_failed: NotRequired[bool]
     effect: NotRequired[str]
     doubt: NotRequired[str]
 
@@ -356,6 +377,14 @@ class PlacedSegment(TypedDict):
     logprobs: NotRequired[str]
     no_logprobs: NotRequired[bool]
     node: int
+
+# cmd/internal/run/method.policyTraits, which Go writes.
+class PolicyTraits(TypedDict):
+    kind: str
+    model: str
+    context_length: int
+    exact_tokens: bool
+    can_score: bool
 
 # cmd/internal/run/method.rolloutCredit, which Go reads.
 class RolloutCredit(TypedDict):

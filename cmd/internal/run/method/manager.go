@@ -23,6 +23,8 @@ type ManagerConfig struct {
 	Config `yaml:",inline"`
 	// Models are the chat APIs that `c.ask(messages, model=NAME)` can ask in place of the policy. Default: none.
 	Models map[string]chatapi.Config `yaml:"models"`
+	// Build makes a built-in manager from the JSON of its section.
+	Build func(section string) (contexts.Manager, error) `yaml:"-" json:"-"`
 }
 
 // Validate reports all invalid keys at once.
@@ -57,6 +59,10 @@ type definition struct {
 	Hooks     hooks
 	// BuiltIn is the JSON of the built-in manager that the file has made, if any. All other fields are then empty.
 	BuiltIn string `json:"built_in"`
+	// Extends is the JSON of the built-in manager from which the user's class derives, if any. HasTrigger says that the
+	// class has a trigger, built-in or not.
+	Extends    string
+	HasTrigger bool `json:"has_trigger"`
 }
 
 // trigger combines the manager's built-in triggers into one that fires if any of them does. It returns nil if there are
@@ -85,13 +91,19 @@ type manager struct {
 	*function
 	defined definition
 	models  map[string]*otherModel
+	// build is [ManagerConfig].Build. base is nil unless the user's class derives from Summarize. The manager is then
+	// called, and charged, by the rules of that one.
+	build func(section string) (contexts.Manager, error)
+	base  *contexts.Summarize
+	// accepted has each policy that the user's `check_policy` has accepted.
+	accepted sync.Map
 	// tasks has the key of each task whose conversations a Python worker has cached.
 	tasks sync.Map
 }
 
 // NewManager loads a context manager from a Python file. A trigger in the job replaces the trigger in the file.
 func (j *Job) NewManager(ctx context.Context, c ManagerConfig, trigger contexts.Trigger) (_ contexts.Manager, err error) {
-	m := &manager{ContextTools: &contexts.ContextTools{}}
+	m := &manager{ContextTools: &contexts.ContextTools{}, build: c.Build}
 	m.function, err = j.load(ctx, "context", c.Config, &m.defined)
 	if err != nil {
 		return nil, err
@@ -118,6 +130,9 @@ func (j *Job) NewManager(ctx context.Context, c ManagerConfig, trigger contexts.
 	}
 	if m.defined.MaxTokens > 0 {
 		m.say(fmt.Sprintf("its max_tokens limits each reply to %d tokens", m.defined.MaxTokens))
+	}
+	if m.defined.Extends != "" {
+		return m.withBase()
 	}
 	return m, nil
 }
@@ -149,7 +164,7 @@ func (m *manager) HasTrigger() bool { return m.defined.Compacts }
 func (m *manager) CompactsOnOverflow() bool { return m.defined.Compacts }
 
 func (m *manager) Schedule() contexts.Schedule {
-	return contexts.Schedule{InReply: m.defined.InReply, StepOnlyIfAsked: true, NoMessages: true}
+	return contexts.Schedule{InReply: m.defined.InReply, StepOnlyIfAsked: m.base == nil, NoMessages: true}
 }
 
 func (m *manager) Defaults() contexts.Defaults {
@@ -189,7 +204,8 @@ func (v *managerCall) compact(ctx context.Context) (contexts.Result, error) {
 	// The agent can call Compact twice before one turn: after notes that have changed nothing, and when the prompt
 	// turns out to be too long.
 	hasHadItsCall := v.memory.compactedBefore == next || v.memory.askedBefore == next && c.Reason == contexts.ReasonThreshold
-	if !v.defined.Compacts || hasHadItsCall && c.Reason != contexts.ReasonAgain {
+	// Summarize takes each of these calls, so its subclass does too.
+	if !v.defined.Compacts || hasHadItsCall && c.Reason != contexts.ReasonAgain && v.base == nil {
 		return contexts.Result{}, contexts.ErrDeclined
 	}
 	v.input.First = v.memory.askedBefore == 0
@@ -201,6 +217,10 @@ func (v *managerCall) compact(ctx context.Context) (contexts.Result, error) {
 	}
 	if err != nil {
 		return contexts.Result{}, err
+	}
+	if bad := v.builtIn.failure; out.BuiltInFailed && bad != nil {
+		bad.Turns = v.asked.Turns // the built-in manager has marked its own turns already
+		return contexts.Result{}, bad
 	}
 	if out.Refused {
 		return contexts.Result{}, v.incomplete(out.Text, out.Truncated)
@@ -215,8 +235,9 @@ func (v *managerCall) compact(ctx context.Context) (contexts.Result, error) {
 	res := contexts.Result{Turns: v.asked.Turns, Data: v.branchData(), Writes: out.Writes, Again: out.Again}
 	if v.rewritten == nil {
 		// Only a rewrite resets a counter of the environment that has run out, and without that the environment would
-		// refuse all further calls. In that case the unchanged conversation counts as a rewrite.
-		res.Unchanged = c.OpenIDs != nil || !v.MustRelieve(c)
+		// refuse all further calls. In that case the unchanged conversation counts as a rewrite. But if a built-in
+		// manager has declined, it wants no reset, as after `max_folds`.
+		res.Unchanged = c.OpenIDs != nil || v.builtIn.declined || !v.MustRelieve(c)
 		if !res.Unchanged {
 			res.Messages = v.live()
 		}
@@ -226,6 +247,10 @@ func (v *managerCall) compact(ctx context.Context) (contexts.Result, error) {
 	res.OpenIDs = v.rewritten.openIDs
 	res.Effect = v.effect()
 	res.Replaced = changedSpan(v.live(), res.Messages)
+	if passedOn := v.rewritten.ofBuiltIn; passedOn != nil {
+		res.Effect = passedOn.Effect
+		res.Replaced = passedOn.Replaced
+	}
 	return res, nil
 }
 

@@ -54,6 +54,8 @@ type managerInput struct {
 	// Both are left out if they are false, so that an older run finds its decisions in its log.
 	Initialize bool `json:"initialize,omitempty"`
 	Fired      bool `json:"fired,omitempty"`
+	// Policy tells the worker to call `check_policy`. All other fields are then empty.
+	Policy *policyTraits `json:"policy,omitempty"`
 }
 
 type openReply struct {
@@ -79,6 +81,8 @@ type managerResult struct {
 	// says that a token limit is the cause.
 	Text               string
 	Refused, Truncated bool
+	// BuiltInFailed says that the refusal is a built-in manager's, which the user's code has not caught.
+	BuiltInFailed bool `json:"built_in_failed"`
 	// Effect is the name that a tool made with `operation` has given to its change of the conversation.
 	Effect string
 	// DryRunError is the text of an error that the made-up input of the check at the start may have caused.
@@ -108,6 +112,7 @@ type managerCall struct {
 	inChain bool
 	// rewritten is the new conversation, or nil if the call has not changed the conversation.
 	rewritten *conversation
+	builtIn   builtInFolds
 }
 
 func (m *manager) newManagerCall(c *contexts.Compaction) *managerCall {
@@ -245,14 +250,16 @@ func (v *managerCall) converse(ctx context.Context, d *dialogue) (step, error) {
 	}
 }
 
-// managerRequest has the fields that tell a context manager's call of c.workspace from its calls of c.ask.
+// managerRequest has the fields that tell a context manager's calls of c.workspace and of a built-in manager from its
+// calls of c.ask.
 type managerRequest struct {
 	Workspace *workspaceUse
+	BuiltIn   *builtInCall `json:"built_in"`
 	Model     string
 }
 
 // answerRequests returns one answer for each request of a step. It answers the calls of c.score first, each call of
-// c.workspace at once, and the calls of c.ask together.
+// c.workspace or a built-in manager at once, and the calls of c.ask together.
 func (v *managerCall) answerRequests(ctx context.Context, qs *questions, s step) ([]any, error) {
 	answers := make([]any, len(s.Needs))
 	hasScores, err := v.answerScoreRequests(ctx, s, answers)
@@ -276,6 +283,8 @@ func (v *managerCall) answerRequests(ctx context.Context, qs *questions, s step)
 			// The question must wait, because code that gets its scores now may ask next. In this way all questions get
 			// the order, and the seeds, that they would have without the scores.
 			answers[i] = answer{Wait: true}
+		case wanted.BuiltIn != nil:
+			answers[i], err = v.callBuiltIn(ctx, qs, wanted.BuiltIn, s.Lines[i])
 		default:
 			asked = append(asked, request{what: what, line: s.Lines[i]})
 			places = append(places, i)

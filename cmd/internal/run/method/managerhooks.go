@@ -16,6 +16,8 @@ import (
 type hooks struct {
 	// Decides says that the manager overrides `should_compact`, and Initializes that it overrides `initialize`.
 	Decides, Initializes bool
+	// ChecksPolicy says that the manager overrides `check_policy`.
+	ChecksPolicy bool `json:"checks_policy"`
 	// BranchPoints says where a search may branch: "every_decision", "sparse", or empty if the manager has not chosen.
 	BranchPoints string `json:"branch_points"`
 }
@@ -55,6 +57,38 @@ func BranchPointsOf(list contexts.Manager) (chosen rollout.BranchPoints, err err
 		chosen = points
 	}
 	return chosen, nil
+}
+
+// policyTraits is the argument of `check_policy`.
+type policyTraits struct {
+	Kind          string `json:"kind"`
+	Model         string `json:"model"`
+	ContextLength int    `json:"context_length"`
+	ExactTokens   bool   `json:"exact_tokens"`
+	CanScore      bool   `json:"can_score"`
+}
+
+// CheckPolicy calls the manager's `check_policy`. A job makes many agents, but asks only once about each policy.
+func (m *manager) CheckPolicy(p policy.Policy) error {
+	if !m.defined.Hooks.ChecksPolicy {
+		return nil
+	}
+	can := p.Abilities()
+	traits := policyTraits{
+		Kind: can.Description.Kind, Model: can.Description.Model, ContextLength: can.Window,
+		ExactTokens: can.ExactTokens, CanScore: can.Score != nil,
+	}
+	if _, known := m.accepted.Load(traits); known {
+		return nil
+	}
+	d := &dialogue{function: m.function, input: managerInput{News: &conversationUpdate{Messages: forPython(nil)}, Policy: &traits}}
+	defer d.close()
+	// The interface has no context. The time limit of the call ends it.
+	if _, err := d.next(context.Background()); err != nil {
+		return fmt.Errorf("`check_policy` of the context manager %s: %w", m.path, err)
+	}
+	m.accepted.Store(traits, true)
+	return nil
 }
 
 // mustInitialize reports whether the manager's `initialize` is still to be called in this rollout. It is called before

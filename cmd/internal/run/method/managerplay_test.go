@@ -56,6 +56,7 @@ func (b *managerBench) tryLoad(t testing.TB, source string, c ManagerConfig) (co
 	b.files++
 	c.Path = filepath.Join(b.dir, fmt.Sprintf("m%d.py", b.files))
 	require.NoError(t, os.WriteFile(c.Path, []byte(managerPrelude+source), 0o600))
+	c.Build = buildSummarize
 	return b.job.NewManager(t.Context(), c, nil)
 }
 

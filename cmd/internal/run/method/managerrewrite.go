@@ -38,6 +38,8 @@ type conversation struct {
 	openIDs  []rollout.TokenID
 	// edited says that the user's code has changed a message, and added that it has written a new one.
 	edited, added bool
+	// ofBuiltIn is the result of a built-in manager if the user's code has returned its messages unchanged, and else nil.
+	ofBuiltIn *contexts.Result
 }
 
 // rewrite checks the conversation that the user's code has returned at line. It stores the conversation in the field
@@ -60,6 +62,12 @@ func (v *managerCall) rewrite(items []item, line string) error {
 	next, err := v.read(items)
 	if err != nil {
 		return v.badValueAt(line, err)
+	}
+	if res := v.builtIn.resultWith(next.messages); res != nil && next.openIDs == nil {
+		// Python sees only texts. The built-in manager's own messages also have the right ids and marks.
+		v.rewritten = &conversation{messages: res.Messages, ofBuiltIn: res}
+		v.memory.folds++
+		return nil
 	}
 	if v.input.Tool != nil {
 		// The tool calls of the last reply have no results yet. Check the rest without that reply, so that a second
@@ -195,6 +203,9 @@ func (v *managerCall) appendNew(to *conversation, it item) error {
 	// Set Summary, because the job's other context managers must not take notes for an observation, nor an observation
 	// for notes.
 	switch {
+	case v.builtIn.isNotes(m):
+		m.Summary = true
+		to.added = true
 	case it.Edits != nil:
 		m.Summary = v.live()[*it.Edits].Summary
 		to.edited = true

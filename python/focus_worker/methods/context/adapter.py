@@ -13,7 +13,9 @@ from focus_rollouts.context import (
     ContextManager,
     IncompleteCompactionError,
     Reply,
+    Summarize,
 )
+from focus_rollouts.context._built_in import BuiltIn
 from focus_rollouts.scoring import _SCORER
 
 from ...boundary.messages import is_chat
@@ -31,10 +33,21 @@ from ..questions import NoRoom
 from ..reads import declaration, names_used
 from ..tools import is_mistake, tool_of, use_tool
 from ..unshared import Unshared
-from .choice import built_in_section, find_manager
+from .built_in import UnusableNotes, built_in_section, extended_section
+from .choice import find_manager
 from .compaction import OPEN_NAMES, ManagerCall, NoAttribute
 from .hooks import Hooks
-from .managers import keys_of, leaves, refuse_hooks, relieved, token_limit, tool_names, wants_final_answer
+from .managers import (
+    defaults_of,
+    keys_of,
+    leaves,
+    own_settings,
+    refuse_hooks,
+    relieved,
+    token_limit,
+    tool_names,
+    wants_final_answer,
+)
 from .operations import Operation, operations_of
 from .surprises import surprises
 
@@ -54,31 +67,34 @@ class Adapter:
             self.about: ManagerDefinition = {"built_in": section}
             return
         refuse_hooks(owner)
-        if getattr(self.compact, "__func__", None) is ContextManager.compact:
+        if getattr(self.compact, "__func__", None) in (ContextManager.compact, BuiltIn.compact):
             self.compact = None
         self.hooks = Hooks(owner, self.compact)
         tools: list[TypedTool | Operation] = [tool_of(name, getattr(owner, name)) for name in tool_names(type(owner))]
         tools += operations_of(owner)
         self.tools = {tool.schema["name"]: tool for tool in tools}
-        if not self.compact and not tools and not any(self.hooks.about.values()):
+        if not self.compact and not tools and not any(self.hooks.about.values()) and not own_settings(owner):
             raise Unsupported(
-                f"{type(owner).__name__} does nothing: give it a method `compact`, or a tool, which is a method with a docstring"
+                f"{type(owner).__name__} does nothing: give it `compact`, `max_tokens`, or a tool, which is a method with a docstring"
             )
         trigger = getattr(owner, "trigger", None) or getattr(module, "trigger", None)
         triggers = list(leaves(trigger)) if trigger else []
         self.trigger = AnyOf.of([one for one in triggers if not keys_of(one)])
-        self.has_trigger = bool(triggers)
+        self.has_trigger = bool(triggers) or isinstance(owner, Summarize)  # which has a default trigger
         self.has_announced_check = False
         self.unshared = Unshared([owner, *self.trigger.triggers])
         self.conversations: dict[str, dict[str, Conversation]] = {}  # by task and branch, the oldest first
         self.rows: dict[str, dict[str, dict[str, Any]]] = {}  # by task and `row_name`; a new branch reuses the row
-        self.waits = any(map(is_async, [self.compact, self.hooks.initialize, *(tool.method for tool in tools)]))
-        settings = owner if isinstance(owner, ContextManager) else ContextManager
+        functions = [self.compact, self.hooks.initialize, *(tool.method for tool in tools)]
+        self.waits = any(map(is_async, functions)) or isinstance(owner, Summarize)
+        settings = defaults_of(owner)
         names = frame["object"].reach.names() if frame["object"] else names_used(self.compact, owner)
         declared = declaration("reads_open_reply", self.compact, owner, module, frame)
         in_reply = not names.isdisjoint(OPEN_NAMES) if declared is None else declared
         self.about = {
             "hooks": self.hooks.about,
+            "extends": extended_section(owner),
+            "has_trigger": bool(triggers),
             "compacts": bool(self.compact),
             "tools": [tool.schema for tool in tools],
             "triggers": list(filter(None, map(keys_of, triggers))),
@@ -91,7 +107,7 @@ class Adapter:
         }
 
     def only_makes_coroutine(self, given: ManagerInput) -> bool:
-        is_compact = "initialize" not in given and "tool" not in given
+        is_compact = given.keys().isdisjoint(("initialize", "tool", "policy"))
         return is_compact and not given["own_trigger"] and is_async_def(self.compact)
 
     def forget(self, task: str) -> None:
@@ -117,6 +133,9 @@ class Adapter:
         return known
 
     def run(self, dialogue: Dialogue, given: ManagerInput) -> MethodStep | Awaitable[MethodStep]:
+        if "policy" in given:
+            self.hooks.call_check_policy(given["policy"])
+            return {"result": {}}
         conversation = self.conversation_of(given)
         if not conversation:
             return UNKNOWN
@@ -216,6 +235,8 @@ def as_result(call: ManagerCall, error: Exception) -> ManagerResult:
     in_tool = "tool" in call.given
     if in_tool and is_mistake(error):
         return {"text": str(error), "refused": True}
+    if isinstance(error, UnusableNotes):
+        return {"text": str(error), "refused": True, "built_in_failed": True}
     if not in_tool and isinstance(error, IncompleteCompactionError):
         return {"text": str(error), "refused": True, "truncated": isinstance(error, NoRoom)}
     # A rehearsal makes up the messages. `json.loads(result)` fails on such a text and perhaps never on a real one, so an

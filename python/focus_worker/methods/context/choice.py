@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import json
+import inspect
 import types
 from typing import TYPE_CHECKING, Any
 
-from focus_rollouts.context._sections import is_built_in, section_of
+from focus_rollouts.context._sections import is_built_in
 
 from ...runtime.calls import Unsupported
 from ..loading import find
+from ..reads import codes_of
 from .managers import tool_names
 
 if TYPE_CHECKING:
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
 def find_manager(module: types.ModuleType, frame: Frame) -> Any:
     values = vars(module)
     built_in = [name for name, value in values.items() if has_built_in(value)]
+    if built_in and has_own_manager(module):  # a built-in manager that the user's own one calls is no second choice
+        built_in = [name for name in built_in if name not in names_in_functions(module)]
     if not built_in or frame.get("name"):
         found = find(module, frame, "compact", lambda kind: bool(tool_names(kind)))
     elif len(built_in) == 1 and not has_own_manager(module):
@@ -45,19 +48,10 @@ def has_own_manager(module: types.ModuleType) -> bool:
     return callable(values.get("compact")) or not all(map(is_built_in, classes))
 
 
-def built_in_section(manager: object) -> str:
-    """Returns the JSON of a built-in manager's keys, or "" for any other manager."""
-    if not is_built_in(manager):
-        return ""
-    try:
-        section = section_of(manager)
-        written = json.dumps(section, ensure_ascii=False)
-    except TypeError as error:
-        raise Unsupported(str(error)) from None
-    # A trainer reads the job before any file is loaded. It assumes that a manager in a file uses the job's sampling,
-    # and that each step of a search is a whole reply.
-    if section["kind"] == "segments":
-        section.setdefault("no_step", True)
-    if section.get("sampling") or section["kind"] == "segments" and not section["no_step"]:
-        raise Unsupported(f"a trainer must see these settings, so write them in the job: `context: {written}`")
-    return json.dumps(section, ensure_ascii=False)
+def names_in_functions(module: types.ModuleType) -> set[str]:
+    """Returns the names that the functions and methods of a file use."""
+    defined = [value for value in vars(module).values() if isinstance(value, (type, types.FunctionType))]
+    own = [value for value in defined if value.__module__ == module.__name__]
+    members = [member for kind in own if isinstance(kind, type) for member in vars(kind).values()]
+    functions = filter(inspect.isfunction, own + members)
+    return {name for function in functions for code in codes_of(function) for name in code.co_names}

@@ -7,22 +7,25 @@ from collections.abc import Callable, Coroutine, Sequence
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from focus_rollouts.context import Agent, Compaction, Message, Reply, Trigger
+from focus_rollouts.context import Agent, Compaction, CompactionResult, Message, Reply, Trigger
+from focus_rollouts.context._built_in import BuiltIn
 from focus_rollouts.scoring import Score
 
 from ...boundary.forms import listed_text
 from ...boundary.values import StoredState, read_state
+from ...runtime.calls import Unsupported
 from ..conversations import BadMessage, Conversation, copy_of
 from ..dialogue import BadValue, Dialogue, line_of, user_frame
 from ..forms import flag_argument, warn_of_argument
 from ..given_text import Writes
 from ..loading import code_object, definition_of
-from ..questions import Question
+from ..questions import Question, as_reply
 from ..scores import Sampled, Scores, refuse
+from .built_in import UnusableNotes, section_text
 from .workspace import SavedTexts
 
 if TYPE_CHECKING:
-    from ..messages import ManagerInput, ManagerResult, MessageItem
+    from ..messages import BuiltInAnswer, BuiltInCall, ManagerInput, ManagerRequest, ManagerResult, MessageItem
     from ..questions import QuestionRequest
 
 OPEN_NAMES = ("open_ids", "open_text")
@@ -54,6 +57,10 @@ class Given(Compaction):
     def _fires(self, trigger: Trigger | None, prompt: Sequence[int]) -> bool:
         call: ManagerCall = self._call
         return call.ask_trigger(prompt) if call.ask_trigger else super()._fires(trigger, prompt)
+
+    def _fold_by(self, manager: Any) -> Coroutine[Any, Any, CompactionResult]:
+        call: ManagerCall = self._call
+        return call.fold_by(manager)
 
     def write(self, text: str, *, instead_of: str = "") -> None:
         self._call.writes.add(text, instead_of)
@@ -186,6 +193,35 @@ class ManagerCall:
         kinds = "an unchanged reply of the model in c.messages"
         scores = Scores(self.dialogue, self.sampled, lambda given: self.describe(given, "score", lambda: line), kinds)
         return scores(messages, reply, top, begin, tools)
+
+    def fold_by(self, manager: BuiltIn) -> Coroutine[Any, Any, CompactionResult]:
+        """Returns the coroutine of a built-in manager's `compact`."""
+        line = line_of(user_frame())
+        if not self.writes.in_compact:
+            raise BadValue("Summarize.compact works only in `compact`: call it there", line)
+        try:
+            wanted: BuiltInCall = {"section": section_text(manager, as_base=True)}
+        except Unsupported as error:
+            raise BadValue(str(error), line) from None
+        given = list(self.copies())
+        if (edited := self.edited_messages()) is not None:
+            wanted["messages"] = self.describe(edited, "c.messages", lambda: line)
+            given = list(edited)
+        request: ManagerRequest = {"built_in": {**wanted, "count": len(given)}}
+
+        async def play() -> CompactionResult:
+            answer: BuiltInAnswer = await self.dialogue.send(request, line)
+            while "wait" in answer:
+                answer = await self.dialogue.send(request, line)
+            replies = tuple(map(as_reply, answer.get("replies", ())))
+            if "reasons" in answer:
+                raise UnusableNotes(turns=replies, reasons=answer["reasons"])
+            if "declined" in answer:
+                return CompactionResult(given, self.c.state)
+            head, tail = given[: answer["head"]], given[len(given) - answer["tail"] :]
+            return CompactionResult([*head, *copy_of(answer.get("messages", [])), *tail], self.c.state, replies)
+
+        return self.dialogue.watched(play, line)
 
     def sampled(self, message: object) -> Sampled | None:
         """Finds the model's reply that equals a message.

@@ -3,10 +3,19 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from focus_rollouts.context import AnyOf, ContextManager, ContextTools, EveryDecision, SparseCheckpoints, Trigger
+from focus_rollouts.context import (
+    AnyOf,
+    ContextManager,
+    ContextTools,
+    EveryDecision,
+    PolicyTraits,
+    Segments,
+    SparseCheckpoints,
+    Trigger,
+)
 
 from ...boundary.forms import as_flag
 from ...boundary.hints import signature_of
@@ -30,7 +39,7 @@ BRANCH_POINTS = {EveryDecision: "every_decision", SparseCheckpoints: "sparse"}
 def hook_of(owner: object, name: str) -> Any:
     """Returns the user's own method of this name, or None. Only a subclass of ContextManager has such hooks."""
     method = getattr(owner, name, None) if isinstance(owner, ContextManager) else None
-    if method is None or getattr(method, "__func__", None) is getattr(ContextTools, name):
+    if method is None or getattr(method, "__func__", None) in (getattr(ContextTools, name), Segments.branch_points):
         return None
     form = f"`def {name}({', '.join(('self', *HOOKS[name]))})`"
     try:
@@ -47,14 +56,16 @@ def fires(trigger: Trigger, prompt: Sequence[int], call: ManagerCall) -> bool:
 
 
 class Hooks:
-    """The methods `should_compact`, `initialize` and `branch_points` of one manager."""
+    """The methods `check_policy`, `should_compact`, `initialize` and `branch_points` of one manager."""
 
     def __init__(self, owner: object, compact: Callable[..., object] | None) -> None:
         self.should_compact = hook_of(owner, "should_compact")
         if self.should_compact and not compact:
             raise Unsupported(f"{definition_of(self.should_compact)}: there is no `compact` to call: define one")
         self.initialize = hook_of(owner, "initialize")
+        self.check_policy = hook_of(owner, "check_policy")
         self.about: ManagerHooks = {
+            "checks_policy": bool(self.check_policy),
             "decides": bool(self.should_compact),
             "initializes": bool(self.initialize),
             "branch_points": branch_points_of(owner),
@@ -77,6 +88,13 @@ class Hooks:
         if inspect.isawaitable(wanted) or call.dialogue.unawaited:
             raise BadValue("`should_compact` cannot wait: do that in `compact`", definition_of(self.should_compact))
         return as_flag(self.should_compact, FLAG, wanted)
+
+    def call_check_policy(self, given: Mapping[str, Any]) -> None:
+        traits = PolicyTraits(**{**given, "context_length": given["context_length"] or None})
+        returned = self.check_policy(traits)
+        if returned is not None:  # `return False` would accept the policy unseen
+            message = f"`check_policy` has returned {returned!r:.80}: return nothing, and raise an error to refuse"
+            raise BadValue(message, definition_of(self.check_policy))
 
     def call_initialize(self, call: ManagerCall) -> ManagerResult | Awaitable[ManagerResult]:
         def finish(returned: object) -> ManagerResult:

@@ -14,6 +14,7 @@ from focus_rollouts.context import (
     Trigger,
     Turns,
 )
+from focus_rollouts.context._built_in import added_names
 
 from ...boundary.forms import converted, listed_flag, shown, warn
 from ...boundary.records import is_enum
@@ -27,9 +28,12 @@ if TYPE_CHECKING:
     from ..messages import BuiltInTrigger
 
 # The methods that focus calls only on a context manager in Go.
-GO_ONLY = ("prepare", "record_reply", "apply", "check_policy")
+GO_ONLY = ("prepare", "record_reply", "apply")
+# The attributes of a ContextManager that set defaults of the agent.
+SETTINGS = ("max_tokens", "final_answer")
 # The methods of a ContextManager that focus calls beside `compact`, with their parameters.
 HOOKS = {
+    "check_policy": ("policy",),
     "initialize": ("rs", "agent"),
     "should_compact": ("rs", "prompt"),
     "branch_points": (),
@@ -78,7 +82,23 @@ def relieved(own: AnyOf, state: object) -> object:
     return state
 
 
-def token_limit(manager: ContextManager | type[ContextManager]) -> int:
+def defaults_of(owner: object) -> ContextManager:
+    """Returns a manager with the user's `max_tokens` and `final_answer`. Those of a built-in base apply in Go."""
+    defaults = ContextManager()
+    for name in own_settings(owner):
+        setattr(defaults, name, getattr(owner, name))
+    return defaults
+
+
+def own_settings(owner: object) -> list[str]:
+    """Returns the names of the agent's defaults that the user's code sets."""
+    if not isinstance(owner, ContextManager):
+        return []
+    names = (*added_names(type(owner)), *vars(owner))
+    return [name for name in SETTINGS if name in names]
+
+
+def token_limit(manager: ContextManager) -> int:
     """Returns the attribute `max_tokens` of a manager, or 0 for none."""
     given = native(manager.max_tokens)
     limit = int(given or 0)
@@ -87,7 +107,7 @@ def token_limit(manager: ContextManager | type[ContextManager]) -> int:
     return limit
 
 
-def wants_final_answer(manager: ContextManager | type[ContextManager]) -> bool:
+def wants_final_answer(manager: ContextManager) -> bool:
     given = manager.final_answer
     flag = listed_flag(given)
     if flag is None:

@@ -8,15 +8,15 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from focus_rollouts.context import ContextManager
+from focus_rollouts.context._built_in import BuiltIn
+from focus_rollouts.context._sections import base_of
 
 from ...boundary.hints import signature_of
 from ..reads import codes_of, globals_of, names_used
-from .managers import GO_ONLY, HOOKS, tool_names
+from .managers import GO_ONLY, HOOKS, SETTINGS, tool_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-SETTINGS = ("max_tokens", "final_answer")
 
 
 def surprises(owner: object, compact: Callable[..., object]) -> Iterator[str]:
@@ -53,9 +53,10 @@ def of_settings(owner: object, used: set[str]) -> Iterator[str]:
                 f"`max_tokens` of a ContextManager also cuts each reply of the model at {owner.max_tokens} tokens. "
                 "Rename the attribute, and set agent.max_tokens if you want that limit"
             )
+        base = base_of(owner) if isinstance(owner, BuiltIn) else ContextManager
         for name in ("action", "manages_context"):
             value = inspect.getattr_static(owner, name)
-            if isinstance(value, (str, bool)) and value != getattr(ContextManager, name) and name not in used:
+            if isinstance(value, (str, bool)) and value != getattr(base, name) and name not in used:
                 yield f"focus does not read `{name}` from a manager in Python: remove it"
         return
     for name in SETTINGS:
