@@ -143,7 +143,7 @@ func turnAsInPython(t dataset.Turn) any {
 	return map[string]any{
 		"Text": t.Text, "Given": t.Given, "Calls": each(t.Calls, call), "Agent": t.Agent, "Delegated": t.Delegated,
 		"Observations": strings.Join(each(t.Observations, func(m rollout.Message) string { return m.Content }), "\n"),
-		"Reward":       t.Reward, "Tokens": t.Tokens, "Logprobs": each(t.Logprobs, func(p float32) float64 { return float64(p) }),
+		"Reward":       t.Reward, "Tokens": []int{t.PromptTokens, t.Tokens}, "Logprobs": each(t.Logprobs, func(p float32) float64 { return float64(p) }),
 		"Segments": each(t.Segments, func(s dataset.Segment) any { return []any{s.Text, s.Tokens, s.Node} }),
 	}
 }

@@ -70,6 +70,9 @@ type Turn struct {
 	Delegated bool
 	// Reward is the environment's reward for this turn.
 	Reward float64
+	// PromptTokens is the length of the prompt with which the reply was requested, or its first segment. It is 0 for a
+	// reply that was not sampled.
+	PromptTokens int
 	// Tokens counts the sampled tokens. Logprobs has one number for each token, or is nil if the policy gave none.
 	Tokens   int
 	Logprobs []float32

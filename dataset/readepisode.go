@@ -158,7 +158,7 @@ func readTurn(rows []*Sample, messages []rollout.Message, o outline.Turn) (Turn,
 
 func (t *Turn) setSegments(rows []*Sample, segments []outline.Segment) error {
 	rest := []rune(t.Text)
-	for _, s := range segments {
+	for i, s := range segments {
 		if s.Row < 0 || s.Row >= len(rows) || s.Turn < 0 || s.Turn >= len(rows[s.Row].Info.Turns) {
 			return errOutline
 		}
@@ -175,6 +175,9 @@ func (t *Turn) setSegments(rows []*Sample, segments []outline.Segment) error {
 			segment.Text = *s.Text
 		case len(segments) == 1:
 			segment.Text = t.Text
+		}
+		if i == 0 {
+			t.PromptTokens = info.At // a row begins with the whole prompt of each of its turns
 		}
 		t.Segments = append(t.Segments, segment)
 		t.Tokens += info.N

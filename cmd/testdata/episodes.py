@@ -22,7 +22,7 @@ def turn(t: Turn) -> dict[str, Any]:
         "Agent": t.agent,
         "Delegated": t.delegated,
         "Reward": t.reward,
-        "Tokens": t.tokens,
+        "Tokens": [t.prompt_tokens, t.tokens],
         "Logprobs": t.logprobs,
         "Segments": [[segment.text, segment.tokens, segment.node.id] for segment in t.segments],
     }

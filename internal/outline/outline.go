@@ -76,10 +76,11 @@ type Segment struct {
 	// Row and Turn are its place in a run, which has the tokens and logprobs.
 	Row  int `json:"row,omitempty"`
 	Turn int `json:"turn,omitempty"`
-	// Tokens and Logprobs are for a reward.
-	Tokens     int    `json:"tokens,omitempty"`
-	Logprobs   []byte `json:"logprobs,omitempty"`
-	NoLogprobs bool   `json:"no_logprobs,omitempty"`
+	// PromptTokens, Tokens and Logprobs are for a reward or an estimator.
+	PromptTokens int    `json:"prompt_tokens,omitempty"`
+	Tokens       int    `json:"tokens,omitempty"`
+	Logprobs     []byte `json:"logprobs,omitempty"`
+	NoLogprobs   bool   `json:"no_logprobs,omitempty"`
 }
 
 // Decoder returns the text of ids without special tokens.
@@ -111,7 +112,7 @@ func (Whole) Pieces(messages []rollout.Message) []Piece {
 
 // Segment returns a segment with its logprobs.
 func (Whole) Segment(t *rollout.Turn) Segment {
-	return Segment{Tokens: sampled(t), Logprobs: Packed(t.Logprobs)}
+	return Segment{PromptTokens: t.PrefixLen, Tokens: sampled(t), Logprobs: Packed(t.Logprobs)}
 }
 
 // Literal returns a piece that has a message. Arguments become texts, because they need not be JSON.

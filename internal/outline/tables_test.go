@@ -223,8 +223,8 @@ func TestATurnAddsUpItsSegments(t *testing.T) {
 	assert.Equal(t, []Turn{{
 		At: 1, Agent: "solver", Reward: -0.75, Text: []string{"", "<t>", ""},
 		Segments: []Segment{
-			{Characters: 3, Tokens: 3, Logprobs: make([]byte, 12)},
-			{Characters: 2, Tokens: 2, Logprobs: []byte{}, NoLogprobs: true},
+			{Characters: 3, PromptTokens: 2, Tokens: 3, Logprobs: make([]byte, 12)},
+			{Characters: 2, PromptTokens: 5, Tokens: 2, Logprobs: []byte{}, NoLogprobs: true},
 		},
 	}}, outlineOf(stateOf(first, second)).Turns)
 }

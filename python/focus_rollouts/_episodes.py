@@ -22,13 +22,21 @@ Built = TypeVar("Built", bound=Episode)
 
 
 def from_outline(
-    kind: type[Built], outline: Mapping[str, Any], messages: list[Json], sampled: Sampled, **fields: Any
+    kind: type[Built],
+    outline: Mapping[str, Any],
+    messages: list[Json],
+    sampled: Sampled,
+    prompt_tokens: Callable[[Json], int] = lambda segment: segment.get("prompt_tokens", 0),
+    **fields: Any,
 ) -> Built:
-    """Builds the episodes of rewards, estimators, batches and runs. `messages_in` returns the messages."""
+    """Builds the episodes of rewards, estimators, batches and runs. `messages_in` returns the messages.
+
+    prompt_tokens: returns the length of a segment's prompt. The workers of earlier releases do not pass it.
+    """
     chat = [as_chat(message) for message in messages]
     episode = kind(
         prompt=chat[: outline.get("prompt", 0)],
-        turns=[_turn(one, chat, sampled) for one in outline.get("turns", ())],
+        turns=[_turn(one, chat, sampled, prompt_tokens) for one in outline.get("turns", ())],
         notes=list(outline.get("notes", ())),
         folds=outline.get("folds", 0),
         question_tokens=[list(tokens) for tokens in outline.get("question_tokens", ())],
@@ -91,7 +99,7 @@ def floats(*texts: str) -> list[float]:
     return list(struct.unpack(f"<{len(data) // 4}f", data))
 
 
-def _turn(outlined: Json, messages: list[Json], sampled: Sampled) -> Turn:
+def _turn(outlined: Json, messages: list[Json], sampled: Sampled, prompt_tokens: Callable[[Json], int]) -> Turn:
     at = outlined["at"]
     turn = _turn_of(messages[at], messages[at + 1 : at + 1 + outlined.get("observations", 0)])
     turn.kind = outlined.get("kind", "task")
@@ -105,6 +113,7 @@ def _turn(outlined: Json, messages: list[Json], sampled: Sampled) -> Turn:
     elif texts:
         turn.text = "".join((texts[0], messages[at].get("reasoning_content", ""), texts[1], turn.text, texts[2]))
     segments = outlined.get("segments", ())
+    turn.prompt_tokens = prompt_tokens(segments[0]) if segments else 0
     logprobs = []
     start = 0
     for segment in segments:

@@ -69,6 +69,7 @@ class _Group:
             outline,
             messages_in(outline, messages_of),
             functools.partial(self._sampled, rows),
+            functools.partial(_prompt_tokens, rows),
             row=self._row(info["task"].get("meta")),
             truth=copy.deepcopy(info["task"].get("truth")),
             reward=_as_float(reward),
@@ -108,6 +109,11 @@ class _Group:
         row = rows[segment.get("row", 0)]
         turn = row["info"]["turns"][segment.get("turn", 0)]
         return turn["n"], row["logprobs"].slice(turn["at"], turn["n"]).to_numpy().tolist(), self.nodes[turn["node"]]
+
+
+def _prompt_tokens(rows: list[StoredRow], segment: Json) -> int:
+    """A row begins with the whole prompt of each of its turns, so the place of a turn is the length of its prompt."""
+    return int(rows[segment.get("row", 0)]["info"]["turns"][segment.get("turn", 0)]["at"])
 
 
 def _as_float(number: float | None) -> float | None:

@@ -113,6 +113,9 @@ class Turn:
     """The text of the reply that was not sampled, such as a prefill or what a manager has written."""
     delegated: bool = False
     """Says that a manager's sub-agent has sent this reply to the environment."""
+    prompt_tokens: int = 0
+    """The length of the prompt that the server got for this reply, or for its first segment. So it falls after a fold.
+    It is 0 for a reply that was given as a whole."""
 
 
 @dataclass(eq=False)

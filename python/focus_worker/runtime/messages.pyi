@@ -367,6 +367,7 @@ class Segment(TypedDict):
     text: NotRequired[str]
     row: NotRequired[int]
     turn: NotRequired[int]
+    prompt_tokens: NotRequired[int]
     tokens: NotRequired[int]
     logprobs: NotRequired[str]
     no_logprobs: NotRequired[bool]

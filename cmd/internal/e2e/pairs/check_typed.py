@@ -67,6 +67,8 @@ def check_turn(found: Findings, job: Job, turn: Turn, reply: Reply) -> None:
     found.equal(
         "typed logprobs", turn.logprobs, [value for one in reply.turns for value in one.row["logprobs"][one.span]]
     )
+    # check_record has shown that the server got exactly the ids before a turn of a row.
+    found.equal("typed prompt_tokens", turn.prompt_tokens, reply.turns[0].span.start if reply.turns else 0)
     if not reply.turns:
         found.need("typed given reply", tokens.answer(reply.text) in turn.given, turn.given)
         return

@@ -51,7 +51,7 @@ func (e *creditEpisodes) addSegment(t *rollout.Turn, node search.NodeID) {
 
 // Segment returns a reference to the entry of a turn in Segments. The turn must have been passed to addSegment.
 func (e *creditEpisodes) Segment(t *rollout.Turn) outline.Segment {
-	return outline.Segment{Turn: e.segmentAt[t]}
+	return outline.Segment{Turn: e.segmentAt[t], PromptTokens: t.PrefixLen}
 }
 
 // Pieces returns the messages as ranges of the table Messages. It adds the messages that the table lacks.
@@ -69,6 +69,9 @@ func (e *creditEpisodes) Pieces(messages []rollout.Message) []outline.Piece {
 	return pieces
 }
 
+// madeUpPromptTokens is the length of the first prompt of a made-up rollout. An estimator may divide by it.
+const madeUpPromptTokens = 16
+
 // addMadeUp adds a made-up rollout for the check at the start. Each reply has one observation, and the conversation
 // ends before the last observation.
 func (e *creditEpisodes) addMadeUp(r *creditRollout, messages []rollout.Message) {
@@ -79,7 +82,8 @@ func (e *creditEpisodes) addMadeUp(r *creditRollout, messages []rollout.Message)
 		for k := range logprobs {
 			logprobs[k] = -1 / float32(k+1)
 		}
-		o.Turns = append(o.Turns, outline.Turn{At: r.Prompt + 2*i, Observations: 1, Reward: turn.Reward, Segments: []outline.Segment{{Turn: len(e.Segments)}}})
+		reference := outline.Segment{Turn: len(e.Segments), PromptTokens: madeUpPromptTokens + o.Tokens}
+		o.Turns = append(o.Turns, outline.Turn{At: r.Prompt + 2*i, Observations: 1, Reward: turn.Reward, Segments: []outline.Segment{reference}})
 		o.Tokens += segment.Tokens
 		e.Segments = append(e.Segments, placedSegment{outline.Segment{Tokens: segment.Tokens, Logprobs: outline.Packed(logprobs)}, segment.Node})
 	}
