@@ -5,3 +5,4 @@ player: {kind: program, path: rally.py, models: {x: policy, o: policy}}
 policy: tinylm
 agent: {max_tokens: 16}
 search: {kind: group, size: 8}
+credit: rloo # unbiased, also with a draw as a third reward

@@ -35,7 +35,8 @@ held_out = [game(unseen, scripted="xo"[i % 2]) for i in range(HELD_OUT)]
 weights = shutil.copytree(ROOT / "policy/tinylm/model", folder / "selfplay-weights")
 model = AutoModelForCausalLM.from_pretrained(weights, dtype=torch.float32)
 optimizer = torch.optim.AdamW(model.parameters(), lr=5e-4)
-keys = {"seed": seed, "python": {"interpreter": sys.argv[2], "workers": 1}}
+# The learning rate and the figures of examples/train/README.md belong to grpo.
+keys = {"seed": seed, "credit": "grpo", "python": {"interpreter": sys.argv[2], "workers": 1}}
 with Job(ROOT / "examples/programs/rally.yaml", out=folder / "selfplay", set=keys) as job:
     before = job.play(held_out).metrics["reward/mean"]
     for step in range(STEPS):

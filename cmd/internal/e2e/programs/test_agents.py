@@ -6,7 +6,6 @@ import os
 import pathlib
 import re
 import socket
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -84,7 +83,7 @@ class AgentsTest(unittest.TestCase):
                     rewards[agent][rollout] = float(agent not in losers) if losers else 0.5
             for row in group:
                 own, all_ = rewards[row["agent"]][row["rollout_id"]], list(rewards[row["agent"]].values())
-                want = (own - statistics.mean(all_)) / (statistics.stdev(all_) + 1e-6) if len(all_) > 1 else 0
+                want = own - (sum(all_) - own) / (len(all_) - 1) if len(all_) > 1 else 0
                 self.assertEqual((row["reward"], info(row)["agent"]), (own, row["agent"]))
                 for advantage, weight, mask in zip(row["advantages"], row["weights"], row["loss_mask"], strict=True):
                     self.assertAlmostEqual(advantage * weight, want * mask, places=5)
