@@ -95,6 +95,9 @@ var (
 	GradientBiased = define("gradient-biased",
 		"The search, the advantage estimator or a setting can reverse the sign of a gradient, so that a training makes a better move rarer.",
 		"Take the unbiased way that the warning names. If you reproduce a paper, or do not train on this run, ignore this warning.")
+	PenaltyMagnified = define("penalty-magnified",
+		"In many groups, the rewards differ far less than in others, as if only by a length penalty. `grpo` makes a full advantage of each difference, so a training can make a better move rarer.",
+		"Use `credit: rloo`. Its advantages are smaller, so a KL term weighs more. If you reproduce a paper, or do not train on this run, ignore this warning.")
 	TreeWasteful = define("tree-wasteful",
 		"By their weights, the rollouts of the trees count as less than a third of their number. Or more than a quarter of the sampled tokens are never compared with others.",
 		"Begin with several rollouts, fork each of them once, and finish them within `search.budget`. If you mean to train only the turns after a fork, ignore this warning.")

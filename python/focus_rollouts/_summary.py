@@ -63,6 +63,8 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
     )
     if counts["groups_without_signal"]:
         yield "groups", f"{counts['groups_without_signal']} of {counts['groups']} with zero variance"
+    if verdict := counts.get("twins", {}).get("verdict"):
+        yield "fork", verdict["text"]
     yield "turns", str(counts["turns"])
     sent = f"; {counts['prompt_tokens']} prompt tokens sent" if "prompt_tokens" in counts else ""
     yield "tokens", f"{counts['generated_tokens']} generated{sent}"

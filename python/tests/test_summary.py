@@ -1,6 +1,7 @@
 """The summary of a run in a notebook, against that of `focus run`."""
 
 import html
+import json
 import pathlib
 import re
 import subprocess
@@ -9,6 +10,17 @@ import unittest
 
 import runs
 from focus_rollouts import Run, _program
+
+FIRST_REPLY_DECIDES = """
+class Game:
+    def reset(self, **row):
+        self.replies = []
+
+    def step(self, reply):
+        self.replies.append(reply)
+        done = len(self.replies) == 2
+        return "Again.", done * float(self.replies[0]), done
+"""
 
 
 def lines_of(run):
@@ -19,6 +31,25 @@ def lines_of(run):
 
 
 class SummaryTest(unittest.TestCase):
+    def test_pairs_says_whether_it_has_paid_also_after_a_resume(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "replies.json").write_text(json.dumps([{"prompt": "Go", "turns": [["0", "1"], ["0", "1"]]}]))
+        (folder / "tasks.jsonl").write_text("".join(json.dumps({"prompt": f"Go {n}"}) + "\n" for n in range(50)))
+        (folder / "game.py").write_text(FIRST_REPLY_DECIDES)
+        job = {"tasks": "tasks.jsonl", "env": "game.py", "policy": {"kind": "scripted", "path": "replies.json"}}
+        job |= {"search": {"kind": "pairs", "steps": 1}, "python": {"workers": 1}}
+        (folder / "job.yaml").write_text(json.dumps(job))
+
+        def printed(*flags):
+            command = [_program.find(None), "run", "job.yaml", "--out=run", *flags]
+            return subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout
+
+        [text] = re.findall("(?m)^fork +(.*)", printed())
+        self.assertRegex(text, "^0 % of the rewards' variance arises after the fork")
+        self.assertIn(text, printed("--resume"))
+        self.assertEqual(json.loads(printed("--resume", "--json"))["twins"]["verdict"]["text"], text)
+        self.assertIn(("fork", text), lines_of(Run(folder / "run")))
+
     def test_each_line_is_one_of_focus_and_names_are_escaped(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="<script>")))
         (folder / "score.py").write_text(

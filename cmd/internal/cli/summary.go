@@ -190,6 +190,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Shapes.Trees > 0 {
 		line("trees", "%s", s.Shapes.Describe())
 	}
+	if verdict := s.Twins.Verdict(); verdict != nil {
+		line("fork", "%s", verdict.Text)
+	}
 	if late := s.Starts; late.Groups > 0 {
 		root := "no rollout from the root has a reward"
 		if n := s.Scored - late.Scored; n > 0 {

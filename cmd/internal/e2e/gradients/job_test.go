@@ -59,6 +59,11 @@ type update struct {
 
 // play runs a job, and returns the update of each task and the warnings.
 func (s setting) play(t testing.TB, g game, ts tasks) (map[rollout.TaskID]update, []notice.Warning) {
+	sum, warnings := s.run(t, g, ts)
+	return s.updates(t, g.states(), sum.Dir), warnings
+}
+
+func (s setting) run(t testing.TB, g game, ts tasks) (job.Summary, []notice.Warning) {
 	dir := t.TempDir()
 	text := fmt.Sprintf("policy: tabular\nenv: referee\nseed: %d\ntasks: {count: %d}\n", ts.seed, ts.count)
 	text += "run: {concurrency: 1, drain: 1h, give_up_after: -1}\n" + g.keys + "\n" + s.keys
@@ -73,9 +78,9 @@ func (s setting) play(t testing.TB, g game, ts tasks) (map[rollout.TaskID]update
 	require.NoError(t, err, text)
 	plan.Notice = io.Discard
 	out := filepath.Join(dir, "run")
-	_, err = plan.Run(t.Context(), job.Options{Out: out, Stop: ts.stop})
+	sum, err := plan.Run(t.Context(), job.Options{Out: out, Stop: ts.stop})
 	require.NoError(t, err, text)
-	return s.updates(t, g.states(), out), plan.Warnings.All()
+	return sum, plan.Warnings.All()
 }
 
 func (s setting) registry(g game, d dice) *job.Registry {

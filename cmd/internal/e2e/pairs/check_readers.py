@@ -33,7 +33,22 @@ def check_fields(found: Findings, reader: str, got: Json, want: Json) -> None:
         found.equal(f"{reader} {key}", got.get(key), value)
 
 
+def check_twins(found: Findings, run: Run, got: Json) -> None:
+    """Only trees in which two trunks lead to a reward count."""
+    gaps = []
+    for tree in run.trees:
+        trunks = grouped((r for r in tree if r.reward is not None), lambda r: r.last["branch"][1]).values()
+        if len(trunks) > 1:
+            gaps += [(twins[0].reward or 0) - (twins[1].reward or 0) for twins in trunks if len(twins) == 2]
+    want = {"scored": len(gaps), "variance_after_fork": sum(gap**2 / 2 for gap in gaps)}
+    check_fields(found, "twins", dict.fromkeys(want, 0) | got, want)
+    found.met["twins that differ"] += any(gaps)
+
+
 def check_summary(found: Findings, run: Run, got: Json, record: list[Sampled]) -> None:
+    # `overlong` changes the returns that are compared.
+    if run.job.features["search"] == "pairs" and "overlong" not in run.job.credit:
+        check_twins(found, run, got.get("twins", {}))
     want = {
         "rollouts": len(run.rollouts),
         "groups": len(run.trees),

@@ -44,6 +44,7 @@ EVENTS = [
     "edited replies",
     "episodes",
     "targets of a critic",
+    "twins that differ",
     "typed episodes",
     "typed prefills",
     "exported targets",

@@ -63,6 +63,8 @@ type Config struct {
 	// Credit is the advantage estimator. Fold has the rules that reward single turns around folds, or is nil.
 	Credit Credit
 	Fold   *shaping.FoldRules
+	// Method is the formula of Credit, or nil. It only decides what is counted for the summary and the warnings.
+	Method credit.Method
 	// Memory returns what earlier groups have left for a task that is being played. It can be nil, and is called from
 	// any goroutine.
 	Memory func(rollout.Task) Memory

@@ -12,6 +12,7 @@ import (
 // countCredit counts how well a group uses its sampling, and what can bias its gradient.
 func (e *engine) countCredit(a *openGroup, numbers credit.Tree, credits *credit.Credit) {
 	t := a.search.Tree()
+	e.countReturns(a.count, t, numbers, credits)
 	if slices.ContainsFunc(credits.Nodes, func(n credit.NodeCredit) bool { return n.Masked }) {
 		a.count.Risk(tally.RiskMasked)
 	}

@@ -35,6 +35,16 @@ func TestTheAdvisorRemembersThatASearchChoosesWithHindsight(t *testing.T) {
 	require.Contains(t, a.biasWarning(map[tally.Risk]int{tally.RiskMasked: 1}), cause)
 }
 
+func TestTheAdvisorJudgesThePenaltiesOfEachSourceAlone(t *testing.T) {
+	a := advisorOf(t)
+	both := tally.Scales{0: 30, -7: 20}
+	mixed := tally.Tally{Scales: both, Sources: map[string]*tally.Tally{"a": {Scales: tally.Scales{0: 30}}, "b": {Scales: tally.Scales{-7: 20}}}}
+	require.Empty(t, a.magnifiedWarning(&mixed))
+	mixed.Sources["b"].Scales = both
+	require.Contains(t, a.magnifiedWarning(&mixed), "in 20 of 50 groups of b with a gradient, the rewards differ by less than 0.088, and in others by about 1.")
+	require.Contains(t, a.magnifiedWarning(&mixed), "`credit: rloo`")
+}
+
 func TestTheAdvisorLetsATeacherTeachWithOneRollout(t *testing.T) {
 	a := advisorOf(t, "search.size=1")
 	require.Contains(t, a.noAdvantageWarning(), "each task has one rollout")

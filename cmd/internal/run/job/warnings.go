@@ -116,6 +116,7 @@ func (r *running) warn(p rundir.Progress) {
 	r.live.advisor.warnOfUnbranched(p, enoughEnds)
 	r.live.advisor.warnOfShapes(p, enoughEnds)
 	channel.Warn(notice.GradientBiased, r.live.advisor.biasWarning(p.Risks))
+	channel.Warn(notice.PenaltyMagnified, r.live.advisor.magnifiedWarning(&p.Tally))
 	channel.Warn(notice.FoldCut, foldWarning(p))
 	if p.Finished >= enoughEnds || p.InFlight == 0 {
 		channel.Warn(notice.RowsRepeat, p.RowTokens.Warning())

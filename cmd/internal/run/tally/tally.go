@@ -67,6 +67,10 @@ type Tally struct {
 	Trees Trees `json:"trees,omitzero"`
 	// Shapes says how well those trees use their sampling.
 	Shapes Shapes `json:"tree_shapes,omitzero"`
+	// Twins says where the rewards of `search: pairs` are decided.
+	Twins Twins `json:"twins,omitzero"`
+	// Scales has the ranges of the groups that GRPO has divided.
+	Scales Scales `json:"reward_ranges,omitempty"`
 	// Risks counts the groups with each possible cause of a biased gradient.
 	Risks map[Risk]int `json:"bias_risks,omitempty"`
 	// Turns counts all turns, including the turns of folds. TaskTurns counts the turns of finished rollouts without
@@ -194,6 +198,8 @@ func (t *Tally) Add(o *Tally) {
 	t.Loops.add(o.Loops)
 	t.Trees.add(o.Trees)
 	t.Shapes.add(o.Shapes)
+	t.Twins.add(o.Twins)
+	sum((*map[int]int)(&t.Scales), o.Scales)
 	sum(&t.Risks, o.Risks)
 	t.Starts.add(o.Starts)
 	t.First.EnvBroken = cmp.Or(t.First.EnvBroken, o.First.EnvBroken)
