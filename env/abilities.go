@@ -44,6 +44,9 @@ type Abilities struct {
 	// Immutable says that Session.State is an immutable value. Any checkpoint can
 	// then be continued any number of times, and the state needs no Close.
 	Immutable bool
+	// ExpectBranches is called before the rollouts if the state is Immutable and the search will share it between
+	// branches. A [ToolEnv] then warns if it sees a tool change a state in place.
+	ExpectBranches func()
 	// Fork makes a second session and workspace that are equal to s. What happens
 	// in one is never visible in the other. Several calls can run at the same
 	// time, but never while s is stepped. When Fork returns an error, it leaves

@@ -33,7 +33,7 @@ func withTool(t *testing.T, limit time.Duration, schema rollout.ToolSchema, do f
 
 func TestWhoCausedIt(t *testing.T) {
 	t.Parallel()
-	blametest.Env(t, blametest.Kind[env.Env]{InMemory: true, Hidden: []string{"import"}, New: func(t *testing.T, limit time.Duration) (env.Env, func()) {
+	blametest.Env(t, blametest.Kind[env.Env]{InMemory: true, Refuses: true, Hidden: []string{"import"}, New: func(t *testing.T, limit time.Duration) (env.Env, func()) {
 		var w blametest.Worker
 		return withTool(t, limit, blametest.Tool(), func(ctx context.Context, word string) error {
 			switch word {

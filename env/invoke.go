@@ -14,6 +14,7 @@ import (
 	"focus/internal/picture"
 	"focus/internal/scoring"
 	"focus/internal/secret"
+	"focus/rollout"
 )
 
 // reply is the result of a handler.
@@ -35,7 +36,7 @@ type reply[S any] struct {
 func (e *ToolEnv[S]) invoke(ctx context.Context, s *slot[S], c Call[S], limit time.Duration) error {
 	s.ran = true
 	if limit == timelimit.Own {
-		return e.record(ctx, s, runRecovered(ctx, s.tool, c, s.call.Arguments), limit)
+		return e.record(ctx, s, e.runWatched(ctx, s.tool, c, s.call), limit)
 	}
 	var broke, err error
 	s.waited, err = e.gate.Run(ctx, timelimit.Call{Tool: s.call.Name, Input: s.call.Arguments, Limit: limit}, func(callCtx context.Context) {
@@ -47,7 +48,7 @@ func (e *ToolEnv[S]) invoke(ctx context.Context, s *slot[S], c Call[S], limit ti
 // await runs a handler until it returns or is abandoned.
 func (e *ToolEnv[S]) await(ctx, callCtx context.Context, s *slot[S], c Call[S], limit time.Duration) error {
 	back := make(chan reply[S], 1)
-	e.handlers.Go(func() { back <- runRecovered(callCtx, s.tool, c, s.call.Arguments) })
+	e.handlers.Go(func() { back <- e.runWatched(callCtx, s.tool, c, s.call) })
 	var r reply[S]
 	select {
 	case r = <-back:
@@ -74,6 +75,7 @@ func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit t
 	switch {
 	case r.panicked:
 		s.cause, s.text, s.detail = CauseToolPanic, s.call.Name+" crashed on these arguments", r.err.Error()
+		e.warnOfPanic(ctx, s.call.Name, r.err)
 	case r.err == nil && len(r.effect.Content().Pictures) > picture.MaxInRollout:
 		return &ToolError{Tool: s.call.Name, Err: picture.ErrTooMany}
 	case r.err == nil:
@@ -95,6 +97,18 @@ func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit t
 		return &ToolError{Tool: s.call.Name, Err: r.err}
 	}
 	return nil
+}
+
+// runWatched runs a handler, and watches what it does with its state.
+func (e *ToolEnv[S]) runWatched(ctx context.Context, t *Tool[S], c Call[S], call rollout.ToolCall) reply[S] {
+	if e.changes.begin(&c.State) {
+		defer e.changes.end(&e.warnings)
+	}
+	r := runRecovered(ctx, t, c, call.Arguments)
+	if r.err == nil {
+		noteEffect(e.resets[call.Name], &c.State, &r.effect)
+	}
+	return r
 }
 
 func runRecovered[S any](ctx context.Context, t *Tool[S], c Call[S], args []byte) (r reply[S]) {

@@ -163,5 +163,5 @@ func TestAnswerEndsWithoutAnswerWarns(t *testing.T) {
 	cfg := env.ToolConfig[stateless]{AnswerEnds: true}
 	assert.Contains(t, must(env.NewToolEnv(cfg)).Abilities().Warnings()[0], "set Answer")
 	cfg.Answer = func(stateless, string) float64 { return 0 }
-	assert.Nil(t, must(env.NewToolEnv(cfg)).Abilities().Warnings)
+	assert.Empty(t, must(env.NewToolEnv(cfg)).Abilities().Warnings())
 }

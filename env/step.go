@@ -85,13 +85,16 @@ func (e *ToolEnv[S]) applyText(ctx context.Context, ep Episode[S], ws rollout.Wo
 	return ep, nil
 }
 
+// replyHandler stands for the name of a tool in what the model and the user read about [ToolConfig].Reply.
+const replyHandler = "the environment"
+
 // runReply runs the handler of replies under the rules of a tool that may change
 // something. Its result is a user message, because it answers no call.
 func (e *ToolEnv[S]) runReply(ctx context.Context, ep Episode[S], ws rollout.Workspace, tr *rollout.Transition, reply string) (Episode[S], error) {
 	handle := Tool[S]{run: func(ctx context.Context, c Call[S], _ json.RawMessage) (Effect[S], error) {
 		return e.cfg.Reply(ctx, c, reply)
 	}}
-	slots := []slot[S]{{call: rollout.ToolCall{Name: "the environment", Arguments: []byte(reply)}, tool: &handle}}
+	slots := []slot[S]{{call: rollout.ToolCall{Name: replyHandler, Arguments: []byte(reply)}, tool: &handle}}
 	if err := e.runSlots(ctx, &ep, ws, tr, slots); err != nil {
 		if broken, ok := errors.AsType[*ToolError](err); ok {
 			err = broken.Err // no tool was called

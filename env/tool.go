@@ -24,7 +24,8 @@ type Call[S any] struct {
 
 // Effect is the result of a call.
 type Effect[S any] struct {
-	// State is the next state. A handler that changes nothing returns Call.State.
+	// State is the next state. A handler that changes nothing returns Call.State. If it is left out, the
+	// state becomes zero, and a job warns.
 	State S
 	// Result is the text that the model reads.
 	Result string

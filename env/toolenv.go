@@ -13,6 +13,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/internal/defaults"
+	"focus/internal/notice"
 	"focus/internal/opening"
 	"focus/rollout"
 )
@@ -121,6 +122,11 @@ type ToolEnv[S any] struct {
 	// handlers are the running calls, with those that were abandoned.
 	handlers sync.WaitGroup
 	gate     *timelimit.Gate
+
+	warnings notice.Channel
+	changes  changeWatch[S]
+	// resets has an entry for each tool, and for the handler of replies.
+	resets map[string]*resetWatch
 }
 
 // ShareServer says that the tools of e and other wait in the same queue, as those of one server do. Time in that
@@ -130,6 +136,7 @@ func (e *ToolEnv[S]) ShareServer(other *ToolEnv[S]) { e.gate = other.gate }
 // NewToolEnv checks the configuration and reports every problem at once.
 func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 	e := &ToolEnv[S]{tools: map[string]*Tool[S]{}, checks: map[string]argumentCheck{}, gate: &timelimit.Gate{}}
+	e.resets = map[string]*resetWatch{replyHandler: {}}
 	errs := []error{cfg.Limits.Validate()}
 	if cfg.Open == nil && reflect.TypeFor[S]().Size() == 0 {
 		cfg.Open = openWithoutState[S]
@@ -152,6 +159,7 @@ func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 		check, err := compileParameters(t.Schema)
 		errs = append(errs, err)
 		e.tools[name], e.checks[name] = &t, check
+		e.resets[name] = &resetWatch{}
 		names = append(names, name)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -181,15 +189,11 @@ func openWithoutState[S any](_ context.Context, task rollout.Task) (none S, _ []
 
 // Abilities implements [Env].
 func (e *ToolEnv[S]) Abilities() Abilities {
-	can := Abilities{
+	return Abilities{
 		Tools: e.schemas(), Immutable: true, Score: e.Score, CheckTask: e.CheckTask,
 		Close: e.Close, IgnoresFinalAnswer: e.scoresOnlyCalls(),
+		Warnings: e.warningTexts, Notices: e.notices, ExpectBranches: func() { e.changes.isOn.Store(true) },
 	}
-	if e.cfg.AnswerEnds && e.cfg.Answer == nil && e.cfg.Reply == nil {
-		warning := fmt.Sprintf("environment %s: ToolConfig.AnswerEnds has no effect without Answer, so no reply ends the episode: set Answer", e.cfg.Name)
-		can.Warnings = func() []string { return []string{warning} }
-	}
-	return can
 }
 
 // checkMade refuses a ToolEnv that was written as a literal.
@@ -226,7 +230,7 @@ func (e *ToolEnv[S]) Reset(ctx context.Context, task rollout.Task) (Start, error
 	if err := cmp.Or(e.checkMade(), ctx.Err()); err != nil {
 		return Start{}, err
 	}
-	state, messages, err := e.cfg.Open(ctx, task)
+	state, messages, err := e.open(ctx, task)
 	if err != nil {
 		return Start{}, fmt.Errorf("%s: open task %s: %w", e.cfg.Name, task.ID, err)
 	}
@@ -241,12 +245,20 @@ func (e *ToolEnv[S]) Reset(ctx context.Context, task rollout.Task) (Start, error
 	return Start{Session: Session{State: ep, Workspace: ws}, Messages: slices.Clip(messages)}, nil
 }
 
+// open calls Open, which may fill a cache that the watched state refers to.
+func (e *ToolEnv[S]) open(ctx context.Context, task rollout.Task) (S, []rollout.Message, error) {
+	if e.changes.begin(nil) {
+		defer e.changes.end(&e.warnings)
+	}
+	return e.cfg.Open(ctx, task)
+}
+
 // CheckTask returns the reason why a task cannot be played.
 func (e *ToolEnv[S]) CheckTask(ctx context.Context, task rollout.Task) error {
 	if err := e.checkMade(); err != nil {
 		return err
 	}
-	_, _, err := e.cfg.Open(ctx, task)
+	_, _, err := e.open(ctx, task)
 	return err
 }
 

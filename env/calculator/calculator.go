@@ -61,6 +61,7 @@ func New(cfg Config) (*Family, error) {
 // Abilities implements [env.Env].
 func (f *Family) Abilities() env.Abilities {
 	a := f.ToolEnv.Abilities()
+	a.ExpectBranches = nil // no tool changes the state, so a tree need not pay for the check
 	a.Task, a.Difficulty = f.Task, difficulty
 	return a
 }

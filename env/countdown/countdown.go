@@ -72,6 +72,7 @@ func New(cfg Config) (*Family, error) {
 // Abilities implements [env.Env].
 func (f *Family) Abilities() env.Abilities {
 	a := f.ToolEnv.Abilities()
+	a.ExpectBranches = nil // no tool changes the state, so a tree need not pay for the check
 	a.Task, a.Difficulty = f.Task, func(task rollout.Task) string {
 		p, _ := env.MetaOf[Problem](task)
 		return fmt.Sprintf("%d numbers", len(p.Numbers))

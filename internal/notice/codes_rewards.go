@@ -32,6 +32,9 @@ var (
 	ToolError = define("tool-error",
 		"A tool or its server reported an error, which the model reads as its own mistake.",
 		"If the error means that a service is down, name it in `outages`. If it is a bug, fix the tool.").atMost(12) // the model can cause any number of kinds of errors
+	ToolState = define("tool-state",
+		"A tool in Go has changed its state in place, although the branches of a tree share it. Or it has returned an `Effect` whose `State` is zero.",
+		"Return the next state as `Effect.State`, and copy a map, a slice or the target of a pointer before you change it. If the tool only fills a cache, or means to clear the state, ignore this warning.")
 	ToolUntyped = define("tool-untyped",
 		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model. Or its hint cannot be read.",
 		"Install pydantic 2, and give the tool or its class the attribute `typed_arguments`. Import the type outside of `TYPE_CHECKING`.")

@@ -31,6 +31,8 @@ type Kind[T any] struct {
 	Hidden []string
 	// InMemory says that the kind uses no socket and no process, so its cases run in virtual time.
 	InMemory bool
+	// Refuses says that the tool reports the mistake of the model as such, so that no warning is needed.
+	Refuses bool
 }
 
 // failures returns the test words that must never lead to a reward, each with the blame that it should get.
@@ -58,7 +60,10 @@ func Env(t *testing.T, k Kind[env.Env]) {
 			assert.Contains(t, tr.Observations[0].Content, c.want, c.arguments)
 			assert.False(t, tr.Done, c.arguments)
 		}
-		if warnings := e.Abilities().Warnings; warnings != nil {
+		switch warnings := e.Abilities().Warnings; {
+		case k.Refuses:
+			assert.Empty(t, warnings())
+		case warnings != nil:
 			assert.Contains(t, fmt.Sprint(warnings()), "no such city", "an error that the model reads can be an unknown outage")
 		}
 		for word := range failures() {

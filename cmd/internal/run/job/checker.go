@@ -23,8 +23,11 @@ type sourceChecker struct {
 
 // checkStrategy refuses a search strategy that does not work with the environment or the context manager of a source,
 // or that needs a value model in a job without one. Some environments know how they can branch only after they have
-// seen a task.
+// seen a task. It also tells the environment if branches will share its states.
 func (ck sourceChecker) checkStrategy(s *Source) error {
+	if can := s.Env.Abilities(); ck.algorithm.Strategy.Inner() && can.Immutable && can.ExpectBranches != nil {
+		can.ExpectBranches()
+	}
 	return s.Plan.Config.Search.Under(fits(ck.algorithm.Strategy, s.Env, s.agent.Context, ck.algorithm.Values.exists()))
 }
 
