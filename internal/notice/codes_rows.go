@@ -84,8 +84,11 @@ var (
 		"`top_p`, `top_k` or `min_p` leave out tokens, which biases a trainer's importance ratios.",
 		"Remove them, or set `arrays: [sampling_mask]`.")
 	NotTrainable = define("not-trainable",
-		"The policy gives no exact token ids, so its rollouts cannot be trained on.",
-		"To train, use `policy: {kind: server}`.")
+		"The policy gives no exact token ids or no logprobs, so its rollouts cannot be trained on.",
+		"To train, use `policy: {kind: server}`. A policy in Go must set `Exact` and `Logprobs` in each `Completion`.")
+	FinishMissing = define("finish-missing",
+		"A policy in Go has not said why a reply ended, so the tool calls of that reply do not run.",
+		"Set `Finish` in each `Completion`. `policytest.Run` checks all its fields.")
 	MistakeUnknown = define("mistake-unknown",
 		"Nobody has named the turn of the mistake in a failed rollout.",
 		"Let the environment or the reward name the turn, or give the job a judge; see `focus help reference/trees`.")

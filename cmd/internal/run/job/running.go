@@ -49,6 +49,7 @@ func (r *running) Write(g engine.Group) error {
 	if plan := r.live.Plan; plan.Config.Output.LargeColumns.Format() == dataset.FormatVersion {
 		plan.Warnings.Warn(notice.ColumnsRepeat, copiesWarning(g.Rows.Samples))
 	}
+	r.warnOfReplies(g.Rows.Samples)
 	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
 	}
