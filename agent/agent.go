@@ -6,6 +6,7 @@ import (
 
 	"focus/env"
 	"focus/internal/account"
+	"focus/internal/blame"
 	"focus/internal/kvslot"
 	"focus/policy"
 	"focus/rollout"
@@ -25,14 +26,20 @@ func (a *Agent) Start(ctx context.Context, task rollout.Task, branch string) (ro
 	s := rollout.NewState(task, start.Messages, start.Session.State, start.Session.Workspace)
 	s.Branch = branch
 	if a.manager.initialize != nil {
-		defer account.Begin(ctx, account.Methods).End()
-		if s, err = a.manager.initialize(ctx, s, a); err != nil {
+		if s, err = a.initialize(ctx, s); err != nil {
 			_ = start.Session.Close()
 			return rollout.State{}, &SetupError{Task: task.ID, Err: err}
 		}
 		s = s.WithTurn() // messages that the manager has added are no part of the episode
 	}
 	return s, nil
+}
+
+// initialize lets the context manager prepare the first state of a rollout.
+func (a *Agent) initialize(ctx context.Context, s rollout.State) (_ rollout.State, err error) {
+	defer blame.InManager.Catch(&err)
+	defer account.Begin(ctx, account.Methods).End()
+	return a.manager.initialize(ctx, s, a)
 }
 
 // Run plays from s to the end of the rollout. When it returns an error, the
@@ -73,6 +80,9 @@ func (a *Agent) Advance(ctx context.Context, s rollout.State) (rollout.State, er
 func ended(s *rollout.State) bool { return s.Done() }
 
 // Step generates one reply or segment and applies it, or compacts the context instead.
+//
+// It does not apply MaxSteps, so that the caller can choose when to call [Agent.Finish]. A loop until the state is done
+// needs [Agent.Advance].
 func (a *Agent) Step(ctx context.Context, s rollout.State) (rollout.State, error) {
 	a, err := a.ForTask(&s.Task)
 	if err != nil {
@@ -151,7 +161,8 @@ func sessionName(state any) string {
 
 // score gets the environment's score for a rollout that has no answer. An
 // environment without a Score function gets an empty reply to Finish.
-func (a *Agent) score(ctx context.Context, s *rollout.State) error {
+func (a *Agent) score(ctx context.Context, s *rollout.State) (err error) {
+	defer blame.InEnvironment.Catch(&err)
 	defer account.Begin(ctx, account.Environment).End()
 	session := env.Session{State: s.Env, Workspace: s.Workspace}
 	if a.envCan.Score != nil {

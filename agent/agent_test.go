@@ -53,6 +53,21 @@ func TestRunPlaysToTheEnd(t *testing.T) {
 	require.False(t, s.Truncated)
 }
 
+func TestOnlyAdvanceAppliesMaxSteps(t *testing.T) {
+	a := newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1))), MaxSteps: 1, FinalAnswer: new(false)})
+	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
+	require.NoError(t, err)
+	for range 3 {
+		s, err = a.Step(t.Context(), s)
+		require.NoError(t, err)
+	}
+	require.Equal(t, 3, s.TurnsTaken())
+	require.False(t, s.Done())
+	s, err = a.Advance(t.Context(), s)
+	require.NoError(t, err)
+	require.Equal(t, rollout.StopMaxSteps, s.Reason())
+}
+
 // Each prompt begins with all ids of the turn before, so the rollout is one
 // region.
 func TestPromptsContinueExactly(t *testing.T) {

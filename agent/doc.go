@@ -13,7 +13,7 @@
 //	}
 //	reward, scored := s.Reward()
 //
-// [Agent.Step] makes one step of it. [Agent.Play] also continues a checkpoint on a new branch, as a search needs.
+// [Agent.Advance] makes one step of it. [Agent.Play] also continues a checkpoint on a new branch, as a search needs.
 //
 // All rollouts share one agent. The state of a rollout is a rollout.State value, and any state can be stepped again.
 //
@@ -33,6 +33,8 @@
 //	8  a reply is open                                continue it
 //	9  no step is left                                ask for the final answer, which ends the rollout
 //	10 otherwise                                      sample a reply
+//
+// [Agent.Step] leaves out lines 1 and 9, so its caller must limit the steps.
 //
 // The budget:
 //

@@ -13,7 +13,8 @@ import (
 )
 
 // generate samples one reply and makes a turn from it.
-func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (*rollout.Turn, stopHit, error) {
+func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (_ *rollout.Turn, _ stopHit, err error) {
+	defer blame.InPolicy.Catch(&err)
 	a := x.agent
 	whose := origin(x.task, x.branch, x.Place)
 	whose.TurnsBefore = policy.OriginOf(ctx).TurnsBefore

@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	contexts "focus/context"
+	"focus/internal/blame"
 	"focus/internal/branchdata"
 	"focus/policy"
 	"focus/rollout"
@@ -43,7 +44,9 @@ func (a *Agent) newStep(s *rollout.State, d replyKind) *step {
 }
 
 // step advances a rollout until it has one more turn, has been folded or has ended.
-func (a *Agent) step(ctx context.Context, s *rollout.State, d replyKind) error {
+func (a *Agent) step(ctx context.Context, s *rollout.State, d replyKind) (err error) {
+	// The policy and the environment name themselves. All else that a step calls is the context manager's.
+	defer blame.InManager.Catch(&err)
 	st := a.newStep(s, d)
 	if why := st.exhausted(); why != "" {
 		// The rollout ends without rendering a prompt that would never be sent.

@@ -7,6 +7,7 @@ import (
 
 	"focus/env"
 	"focus/internal/account"
+	"focus/internal/blame"
 	"focus/internal/branchdata"
 	"focus/internal/content"
 	"focus/rollout"
@@ -26,7 +27,7 @@ const (
 //
 // The rollout goes on from the new state of the environment, whatever [Result].State says, and it gets the reward of
 // the action. If the rollout has no step left, nothing runs, and the answer says so.
-func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) ([]rollout.Message, error) {
+func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) (_ []rollout.Message, err error) {
 	asked := c.Asked
 	recorded := asked.find(t)
 	inOrder := asked.inOrder()
@@ -41,6 +42,7 @@ func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) ([]rollout.Messag
 	case asked.EnvIsClosed:
 		return notRun(t.Transition.Action), nil
 	}
+	defer blame.InEnvironment.Catch(&err)
 	defer account.Begin(ctx, account.Environment).End()
 	session := env.Session{State: c.Rollout.Env, Workspace: c.Rollout.Workspace}
 	if asked.HasActed {

@@ -7,6 +7,7 @@ import (
 
 	"focus/env"
 	"focus/internal/account"
+	"focus/internal/blame"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -22,10 +23,11 @@ type Base struct {
 
 // Prepare continues the ids of the last turn of this context version, if there is one
 // and the policy can do that. Otherwise it renders the whole conversation.
-func (Base) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+func (Base) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (_ policy.Prompt, err error) {
 	if next, rest := nextInList(a); next != nil {
 		return next.Prepare(rs, rest, tools)
 	}
+	defer blame.InPolicy.Catch(&err)
 	prev, can := continued(rs), a.Abilities()
 	if prev == nil || can.Continue == nil {
 		return a.Policy().Prepare(rs.Messages.AppendTo(nil), tools)
@@ -73,10 +75,11 @@ func (Base) RecordReply(rs rollout.State, p policy.Prompt, reply rollout.Message
 }
 
 // Apply gives the action to the environment and appends the observations.
-func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a Agent, ending Ending) (Applied, error) {
+func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a Agent, ending Ending) (_ Applied, err error) {
 	if next, rest := nextInList(a); next != nil {
 		return next.Apply(ctx, rs, action, rest, ending)
 	}
+	defer blame.InEnvironment.Catch(&err)
 	defer account.Begin(ctx, account.Environment).End()
 	apply := a.Env().Step
 	if ending {
