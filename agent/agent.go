@@ -58,6 +58,11 @@ func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error)
 		if err != nil {
 			return s, err
 		}
+		if q := a.cfg.question; q != nil && q.record != nil {
+			// Edge cannot fail, because next descends from s.
+			turns, _ := next.Edge(s)
+			q.record.Record(turns...)
+		}
 		s = next
 	}
 	return s, nil

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -24,25 +26,58 @@ func (st *step) askedByTools(t *rollout.Turn) *contexts.Asked {
 	sampled := t.Context.Len() - t.PrefixLen
 	after := st.budget
 	after.tokens.used += sampled
-	asked := st.newAsked()
+	asked := st.newAsked(&after)
 	asked.Spent = sampled + after.reserve()
 	return asked
 }
 
-// newAsked returns an empty record for the questions of a manager.
-func (st *step) newAsked() *contexts.Asked {
-	return &contexts.Asked{EnvIsClosed: st.isEnvClosed() || ended(st.state), Legacy: st.agent.cfg.Legacy.UnrecordedQuestions}
+// newAsked returns an empty record for the questions of a manager, which share what a budget has left.
+func (st *step) newAsked(b *budget) *contexts.Asked {
+	asked := &contexts.Asked{EnvIsClosed: st.isEnvClosed() || ended(st.state), Legacy: st.agent.cfg.Legacy.UnrecordedQuestions}
+	if b.tokens.limit > 0 {
+		asked.Tokens = max(0, b.tokens.left()-b.reserve())
+	}
+	return asked
+}
+
+// recordPlanned makes the planned notes of a compaction join the rollout as soon as its manager reads them.
+func recordPlanned(c *contexts.Compaction) {
+	planned, asked := c.Planned, c.Asked
+	if planned == nil {
+		return
+	}
+	c.Planned = func(ctx context.Context) (contexts.Result, error) {
+		res, err := planned(ctx)
+		asked.Record(res.Turns...)
+		if unusable, ok := errors.AsType[*contexts.IncompleteError](err); ok {
+			asked.Record(unusable.Turns...)
+		}
+		return res, err
+	}
+}
+
+// withOthers returns the turns that a context manager has returned, after those of [contexts.Asked].Others that it has
+// left out.
+func withOthers(asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn {
+	var missing []*rollout.Turn
+	for _, t := range asked.Others {
+		isSame := func(other *rollout.Turn) bool { return sameRequest(t, other) }
+		if !slices.ContainsFunc(returned, isSame) && !slices.ContainsFunc(missing, isSame) {
+			missing = append(missing, t)
+		}
+	}
+	return append(missing, returned...)
 }
 
 // turnsOfFold returns the turns of a fold that join the rollout: the turns that the context manager has returned, and
 // the turns of its other questions, each once. Each sampled reply can have changed the reward, so none is left out.
 func (st *step) turnsOfFold(asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn {
+	returned = withOthers(asked, returned)
 	if asked.Legacy && !asked.HasActed || slices.Equal(asked.Turns, returned) {
 		return returned
 	}
 	recorded := slices.Clone(asked.Turns)
-	// own collects the returned turns that [contexts.Compaction.Ask] has not recorded, such as the turns of a built-in
-	// manager that the user's manager has called.
+	// own collects the returned turns that [contexts.Compaction.Ask] has not recorded, such as the notes of a built-in manager.
 	var all, own []*rollout.Turn
 	for _, t := range returned {
 		isSame := func(other *rollout.Turn) bool { return sameRequest(t, other) }
@@ -105,11 +140,11 @@ func withMarksOf(recorded, returned *rollout.Turn) *rollout.Turn {
 // appendAsked appends to the rollout the questions that a context manager's tools have asked while they answered the
 // calls of a turn. These questions cost no step of their own.
 func (st *step) appendAsked(asked *contexts.Asked, t *rollout.Turn) error {
-	if asked == nil || len(asked.Turns) == 0 {
+	if asked == nil || len(asked.Turns)+len(asked.Others) == 0 {
 		return nil
 	}
 	s := st.state
-	turns := folds(s, asked.Turns, rollout.Span{}, false)
+	turns := folds(s, withOthers(asked, asked.Turns), rollout.Span{}, false)
 	for _, own := range turns {
 		// The questions belong to the context of the calling turn, because a tool rewrites the context
 		// only after it has asked.

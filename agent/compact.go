@@ -86,6 +86,7 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	c := st.compaction(m, why)
 	c.Forced = forced
 	st.offerPlan(m, c)
+	recordPlanned(c)
 	res, err := m.Compact(ctx, *c)
 	if turns := c.Asked.Close(); len(turns) > 0 {
 		last := turns[len(turns)-1]
@@ -148,6 +149,9 @@ func (st *step) takeFailure(ctx context.Context, m *compactor, c *contexts.Compa
 // takeResult applies what the compaction of m has returned.
 func (st *step) takeResult(m *compactor, asked *contexts.Asked, res *contexts.Result) error {
 	s := st.state
+	if !res.Unchanged && len(res.Messages) == 0 && len(s.Seed) > 0 {
+		return fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, emptyResultError{})
+	}
 	st.completeResult(asked, res)
 	for key, value := range res.Data {
 		*s = s.WithContextData(key, value)
@@ -194,11 +198,12 @@ func (st *step) fires(m *compactor) bool {
 }
 
 // foldingAgent returns the agent from which a manager derives that of its questions.
-func (st *step) foldingAgent() *Agent {
-	if len(st.agent.cfg.Arrays) == 0 && st.response.limit == 0 && st.reserve() == 0 {
-		return st.agent
-	}
+func (st *step) foldingAgent(asked *contexts.Asked) *Agent {
 	a := new(*st.agent)
+	a.cfg.asked = asked
+	if len(a.cfg.Arrays) == 0 && st.response.limit == 0 && st.reserve() == 0 {
+		return a
+	}
 	// The prompt of a fold can begin with ids whose arrays the rollout has, and continue its training sequence.
 	a.cfg.before = st.state.Backward()
 	a.cfg.spent += st.reserve()
@@ -207,11 +212,12 @@ func (st *step) foldingAgent() *Agent {
 
 // compaction returns the argument for m.
 func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compaction {
-	a, s := st.foldingAgent(), st.state
+	asked := st.newAsked(&st.budget)
+	a, s := st.foldingAgent(asked), st.state
 	c := &contexts.Compaction{
 		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: branchdata.AtPosition(s, m.position), Reason: why,
 		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.tokensForReply(st.window), MaxSequence: st.window.limit,
-		Asked: st.newAsked(), Instructions: st.instructions,
+		Asked: asked, Instructions: st.instructions,
 	}
 	if a.cfg.Legacy.NotesRequestCutEvenly {
 		c.Rollout = branchdata.With(&c.Rollout, a.cfg.Legacy)
@@ -276,6 +282,8 @@ type question struct {
 	beginsAnswer bool
 	skipped      int
 	callsAfter   *rollout.State
+	// record gets the turns of [Agent.Run]. It is nil if the caller records them.
+	record *contexts.Asked
 }
 
 // Derive returns an agent with the same policy and another environment, which
@@ -295,6 +303,9 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 	cfg.spent += d.Spent
 	cfg.inPlace = d.InPlace
 	cfg.question = &question{skipped: d.Skipped, callsAfter: d.CallsAfter}
+	if !d.Unrecorded {
+		cfg.question.record = a.cfg.asked
+	}
 	if q := d.Question; q != nil {
 		cfg.question.begin = q.Begin
 		cfg.question.beginsAnswer = q.BeginsAnswer

@@ -146,6 +146,8 @@ type Config struct {
 	inPlace bool
 	// question is nil in the agent of a task.
 	question *question
+	// asked is the record of the compaction whose manager has got this agent, or nil.
+	asked *contexts.Asked
 }
 
 // Replies answers generate requests like [policy.Policy]. The log of replies of a run is one.

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 
 	contexts "focus/context"
@@ -33,51 +34,89 @@ type compactor struct {
 	noMessages           bool
 	relieve              func(state any) (any, error)
 	tokenLimit, maxNotes func(contexts.Agent) int
+	mustRelieve          func(*contexts.Compaction) bool
 	planner              planner
 }
 
+// These are single methods of a manager. A wrapper can have one of them without the others.
+type (
+	triggered       interface{ HasTrigger() bool }
+	shouldCompacter interface {
+		ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool
+	}
+	compacter interface {
+		Compact(context.Context, contexts.Compaction) (contexts.Result, error)
+	}
+)
+
 // abilitiesOf asks a context manager once for all its optional interfaces, so that the agent's loop needs
-// no type assertions.
+// no type assertions. It also finds those of a manager that another one wraps.
 func abilitiesOf(manager contexts.Manager) *abilities {
 	can := &abilities{defaults: contexts.AppendOnly{}.Defaults()}
-	if m, ok := manager.(contexts.Defaulter); ok {
+	if m, ok := contexts.As[contexts.Defaulter](manager); ok {
 		can.defaults = m.Defaults()
 	}
-	if m, ok := manager.(contexts.Schemer); ok {
+	if m, ok := contexts.As[contexts.Schemer](manager); ok {
 		can.tools = m.Schemas()
 	}
-	if m, ok := manager.(contexts.PolicyChecker); ok {
+	if m, ok := contexts.As[contexts.PolicyChecker](manager); ok {
 		can.checkPolicy = m.CheckPolicy
 	}
-	if m, ok := manager.(contexts.Initializer); ok {
+	if m, ok := contexts.As[contexts.Initializer](manager); ok {
 		can.initialize = m.Initialize
 	}
 	for position, member := range contexts.Members(manager) {
-		if _, hides := member.Manager.(interface{ Members() []contexts.Member }); hides {
-			can.faults = append(can.faults, fmt.Errorf("the context manager %T embeds a list: combine it with the managers of that list instead", member.Manager))
-		}
-		switch m := member.Manager.(type) {
-		case contexts.Compactor:
+		can.faults = append(can.faults, managerFault(member.Manager))
+		if m, ok := contexts.CompactorOf(member.Manager); ok {
 			can.compactors = append(can.compactors, newCompactor(m, member, position))
-		case interface{ HasTrigger() bool }:
-			if m.HasTrigger() {
-				can.faults = append(can.faults, fmt.Errorf("the context manager %T has a trigger but no Compact method", m))
-			}
 		}
 	}
 	can.plans = slices.ContainsFunc(can.compactors, func(c compactor) bool { return c.planner != nil })
 	return can
 }
 
-func newCompactor(manager contexts.Compactor, member contexts.Member, position int) compactor {
-	c := compactor{Compactor: manager, position: position}
-	c.whenFull = hasTrigger(member.Manager)
-	if m, ok := manager.(contexts.OverflowCompactor); ok {
+// managerFault returns an error if a member of a list, or a single manager, would not compact as it was written.
+func managerFault(m contexts.Manager) error {
+	_, embedsList := m.(interface{ Members() []contexts.Member })
+	list, wrapsList := contexts.As[*contexts.List](m)
+	if embedsList || wrapsList && slices.ContainsFunc(list.Members(), isCompactor) {
+		return fmt.Errorf("the context manager %T embeds a list: wrap the managers of that list, or combine it with them", m)
+	}
+	if lacksPointer(m) {
+		return fmt.Errorf("the context manager %T has a method Compact with a pointer receiver: pass a pointer", m)
+	}
+	_, compacts := contexts.CompactorOf(m)
+	if t, ok := contexts.As[triggered](m); ok && t.HasTrigger() && !compacts {
+		return fmt.Errorf("the context manager %T has a trigger but no Compact method", m)
+	}
+	return nil
+}
+
+func isCompactor(member contexts.Member) bool {
+	_, ok := contexts.CompactorOf(member.Manager)
+	return ok
+}
+
+// lacksPointer reports whether the agent would call the Compact of a wrapped manager, and pass over that of the wrapper,
+// because the wrapper is no pointer.
+func lacksPointer(m contexts.Manager) bool {
+	if _, own := m.(compacter); own || !contexts.Compacts(m) {
+		return false
+	}
+	return reflect.PointerTo(reflect.TypeOf(m)).Implements(reflect.TypeFor[compacter]())
+}
+
+// newCompactor takes each method from the outermost manager that has it.
+func newCompactor(methods contexts.Compactor, member contexts.Member, position int) compactor {
+	manager := member.Manager
+	c := compactor{Compactor: methods, position: position}
+	c.whenFull = hasTrigger(manager)
+	if m, ok := contexts.As[contexts.OverflowCompactor](manager); ok {
 		c.whenFull = m.CompactsOnOverflow()
 		c.whenTight = c.whenFull
 	}
 	var schedule contexts.Schedule
-	if m, ok := manager.(contexts.Scheduler); ok {
+	if m, ok := contexts.As[contexts.Scheduler](manager); ok {
 		schedule = m.Schedule()
 	}
 	c.inReply = schedule.InReply
@@ -88,18 +127,42 @@ func newCompactor(manager contexts.Compactor, member contexts.Member, position i
 	case schedule.StepOnlyIfAsked:
 		c.cost = stepIfAsked
 	}
-	if m, ok := manager.(contexts.Reliever); ok {
+	if m, ok := contexts.As[contexts.Reliever](manager); ok {
 		c.relieve = m.Relieve
 	}
-	if m, ok := manager.(interface{ TokenLimit(contexts.Agent) int }); ok {
+	if m, ok := contexts.As[interface{ TokenLimit(contexts.Agent) int }](manager); ok {
 		c.tokenLimit = m.TokenLimit
 	}
-	if m, ok := manager.(interface{ MaxNotesTokens(contexts.Agent) int }); ok {
+	if m, ok := contexts.As[interface{ MaxNotesTokens(contexts.Agent) int }](manager); ok {
 		c.maxNotes = m.MaxNotesTokens
 		// A manager can plan ahead only if the limit of its notes is known, because these tokens must be reserved.
-		c.planner, _ = manager.(planner)
+		c.planner = plannerOf(manager)
+	}
+	if m, ok := contexts.As[interface {
+		MustRelieve(*contexts.Compaction) bool
+	}](manager); ok {
+		c.mustRelieve = m.MustRelieve
 	}
 	return c
+}
+
+// plannerOf returns the outermost ShouldPlan and the outermost Plan of a manager, or nil if one is missing.
+func plannerOf(m contexts.Manager) planner {
+	type decider interface {
+		ShouldPlan(rollout.State, policy.Prompt, contexts.Agent) bool
+	}
+	type maker interface {
+		Plan(context.Context, contexts.Compaction) (contexts.Plan, error)
+	}
+	shouldPlan, decides := contexts.As[decider](m)
+	plan, plans := contexts.As[maker](m)
+	if !decides || !plans {
+		return nil
+	}
+	return struct {
+		decider
+		maker
+	}{shouldPlan, plan}
 }
 
 // hasTrigger reports whether a context manager, or a member of its list, compacts and has a trigger. A manager that
@@ -107,8 +170,9 @@ func newCompactor(manager contexts.Compactor, member contexts.Member, position i
 // full context does not call its Compact.
 func hasTrigger(m contexts.Manager) bool {
 	return slices.ContainsFunc(contexts.Members(m), func(each contexts.Member) bool {
-		_, compacts := each.Manager.(contexts.Compactor)
-		t, tells := each.Manager.(interface{ HasTrigger() bool })
-		return compacts && (!tells || t.HasTrigger())
+		// A wrapper with its own ShouldCompact does not depend on the trigger of the manager that it wraps.
+		decider, _ := contexts.As[shouldCompacter](each.Manager)
+		t, tells := decider.(triggered)
+		return isCompactor(each) && (!tells || t.HasTrigger())
 	})
 }

@@ -47,9 +47,24 @@ type badResult struct{ error }
 
 func (badResult) Is(target error) bool { return target == ErrBadResult }
 
+// emptyResultError is the [ErrBadResult] of a result without messages. The model would go on without its task. It is
+// permanent, because a retry would end in the same way.
+type emptyResultError struct{}
+
+func (emptyResultError) Error() string {
+	return "the result of the context manager has no Messages, so the task would be lost: begin them with Compaction.Seed, or set Unchanged to change nothing"
+}
+
+func (emptyResultError) Is(target error) bool { return target == ErrBadResult }
+
+func (emptyResultError) Cause() string { return "context_bad_result" }
+
+func (emptyResultError) Temporary() bool { return false }
+
 // CheckResult returns the result of a compaction without the tool results whose calls it has removed, as the agent
 // will apply it. An error that is [ErrBadResult] names what else is wrong:
 //
+//   - it has no messages, which the agent refuses too;
 //   - a call has lost its results, or a reply that the manager has written is followed by the result of another one;
 //   - OpenIDs has a token that would end the reply;
 //   - the chat template refuses the conversation, now or after the next reply.
@@ -58,6 +73,9 @@ func (badResult) Is(target error) bool { return target == ErrBadResult }
 func CheckResult(c *contexts.Compaction, res contexts.Result) (contexts.Result, error) {
 	if res.Unchanged {
 		return res, nil
+	}
+	if len(res.Messages) == 0 {
+		return res, emptyResultError{}
 	}
 	can := c.Agent.Abilities()
 	for _, id := range slices.Concat(can.StopIDs, can.PictureIDs) {

@@ -44,10 +44,10 @@ func SegmentsAreSteps(m contexts.Manager, p parser.Parser) bool {
 		return false
 	}
 	if parser.Unnamed(p) {
-		own, ok := m.(contexts.Defaulter)
+		own, ok := contexts.As[contexts.Defaulter](m)
 		return ok && own.Defaults().Action == rollout.ActionTokenChunk
 	}
-	_, isList := m.(*contexts.List)
+	_, isList := contexts.As[*contexts.List](m)
 	return readsChunks(p) && !isList
 }
 

@@ -51,10 +51,7 @@ func (st *step) mayGoOnUnfolded(m *compactor, c *contexts.Compaction, bad *conte
 	}
 	// A fold that must reset the environment's counter of calls cannot be skipped. The environment would refuse
 	// whatever the model does next.
-	counter, hasCounter := m.Compactor.(interface {
-		MustRelieve(*contexts.Compaction) bool
-	})
-	return !hasCounter || !counter.MustRelieve(c)
+	return m.mustRelieve == nil || !m.mustRelieve(c)
 }
 
 // repeatsAtOnce reports whether a fold has just failed before the first reply, and so is tried again at once. Such a

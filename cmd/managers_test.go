@@ -163,6 +163,9 @@ func TestAJobWarnsOfAManagerThatNeverCompacts(t *testing.T) {
 		{compacting{}, "cmd_test.compacting never compacts. Set its Trigger"},
 		{checked(contexts.Combine(deciding{}, contexts.KeepRecent{Keep: 2})), "contexts.KeepRecent never compacts. Set its Trigger"},
 		{byPointer{}, "pass a pointer"},
+		{forwarding{inner: &contexts.Summarize{}}, "never compacts. Its field inner does"},
+		{struct{ contexts.Manager }{compacting{}}, "never compacts. Set its Trigger"},
+		{struct{ contexts.Manager }{deciding{}}, ""},
 		{deciding{}, ""},
 		{compacting{contexts.Base{Trigger: contexts.Turns{}}}, ""},
 		{contexts.Summarize{}, ""},
@@ -202,4 +205,45 @@ func TestAJobWarnsIfTheTaskCannotRecallWhatAFoldStores(t *testing.T) {
 		require.NoError(t, err, name)
 		assert.Equal(t, c.warns, strings.Contains(log.String(), "`recall`"), "%s: %s", name, &log)
 	}
+}
+
+type rewriting struct {
+	contexts.Base
+	keep func(contexts.Compaction) []rollout.Message
+}
+
+func (m rewriting) Compact(_ context.Context, c contexts.Compaction) (contexts.Result, error) {
+	return contexts.Result{Messages: m.keep(c)}, nil
+}
+
+func TestAJobWarnsOfAResultWithoutTheTask(t *testing.T) {
+	task := func(c contexts.Compaction) string { return c.Seed[len(c.Seed)-1].Content }
+	for name, c := range map[string]struct {
+		text  func(contexts.Compaction) string
+		warns bool
+	}{
+		"the task":            {task, false},
+		"a prompt of its own": {func(c contexts.Compaction) string { return "Your task is this. " + task(c) + " Begin." }, false},
+		"notes alone":         {func(contexts.Compaction) string { return "Nothing new." }, true},
+		"only in a second fold": {func(c contexts.Compaction) string {
+			return []string{task(c), "Nothing new."}[min(1, c.Rollout.Compactions)]
+		}, true},
+	} {
+		j := talkJob(t)
+		j.Agent.MaxSteps = 6
+		j.Agent.Context = rewriting{contexts.Base{Trigger: contexts.Turns{}}, func(in contexts.Compaction) []rollout.Message {
+			return []rollout.Message{rollout.User(c.text(in))}
+		}}
+		var log strings.Builder
+		j.Log = &log
+		_, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
+		require.NoError(t, err)
+		assert.Equal(t, c.warns, strings.Contains(log.String(), "task-lost"), "%s: %s", name, &log)
+	}
+}
+
+// forwarding holds a manager in a named field, and has only the methods of the interface.
+type forwarding struct {
+	contexts.Base
+	inner contexts.Manager
 }

@@ -23,7 +23,7 @@ const (
 )
 
 // Act gives the action of a reply to the environment of the task, and returns what that answers. t must be the turn
-// that [Compaction.Ask] has returned last, for a question with Acts, in the goroutine of Compact.
+// that [Compaction.Ask] has returned last, for a question with Acts that is [InOrder].
 //
 // The rollout goes on from the new state of the environment, whatever [Result].State says, and it gets the reward of
 // the action. If the rollout has no step left, nothing runs, and the answer says so.
@@ -38,7 +38,7 @@ func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) (_ []rollout.Mess
 		return nil, errors.New("act: the tools of the task cannot run inside a reply: act only if OpenIDs is nil")
 	case len(inOrder) == 0 || recorded != inOrder[len(inOrder)-1] || recorded.Kind() != rollout.SeparateTurn || t.Transition == nil:
 		// Only the newest turn may act, because a replay repeats the actions in the order of the turns.
-		return nil, errors.New("act: only the last turn of Ask can act, and only once: ask with Acts, in the goroutine of Compact")
+		return nil, errors.New("act: only the last turn of Ask can act, and only once: ask with Acts and the order InOrder")
 	case asked.EnvIsClosed:
 		return notRun(t.Transition.Action), nil
 	}

@@ -39,12 +39,26 @@ type Question struct {
 	// Acts says that the reply may go to [Compaction.Act], so its calls must not repeat the ids of the rollout's calls.
 	// It implies Separate. Tools then defaults to the tools of the environment.
 	Acts bool
+	// Order says whether other questions can run at the same time. Default: [InOrder] in the goroutine in which the agent
+	// has called the manager, and [Parallel] in any other. Set it, so that a wrapper with a goroutine changes no row.
+	Order Order
 	// Number counts the requests of one compaction from 1, and decides the seed. By default it follows from the earlier
-	// turns. If several goroutines ask equal questions, give each its own number: each goroutine then gets the same
-	// reply in every run. If two goroutines use one number at the same time, timing decides their seeds. That also
-	// holds for the goroutine of Compact, so wait for the others before it asks.
+	// turns. If parallel questions are equal, give each its own number: each then gets the same reply in every run. If
+	// two questions use one number at the same time, timing decides their seeds.
 	Number int
 }
+
+// Order says how a [Question] is placed among the other questions of a compaction.
+type Order uint8
+
+const (
+	// InOrder is for a question that is asked after the earlier ones have ended, from whichever goroutine. Its position
+	// decides its seed. It can continue the previous question, and it can act.
+	InOrder Order = iota + 1
+	// Parallel is for a question that can run beside others. What it asks decides its seed, or else [Question].Number.
+	// If the rollout's budget is too small for all of them, those that come last are cut, so timing decides which.
+	Parallel
+)
 
 // QuestionTokens returns the default limit of a reply to a question: the lesser of 2,048 and a quarter of the
 // context length.
@@ -58,7 +72,8 @@ func (c *Compaction) QuestionTokens() int {
 // the sampled ids in Logprobs.
 func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, error) {
 	var earlier []*rollout.Turn
-	if !c.isSeparate(&q) && isAgentsGoroutine() {
+	q.Order = orderOf(&q)
+	if !c.isSeparate(&q) && q.Order == InOrder {
 		earlier = c.Asked.inOrder()
 	}
 	turns, err := c.Ask(ctx, earlier, q)
@@ -74,12 +89,12 @@ func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, err
 // The turn joins the rollout whether or not it is in [Result].Turns, and counts once. It is trained
 // unless the question is Untrained.
 //
-// Each call has its own seed. Goroutines that Compact has started may ask too. Their calls have no order, so their
-// seeds come from what they ask, or from [Question].Number. Compact must wait for them.
+// Each call has its own seed, and all calls share the budget of the rollout. Goroutines that Compact has started may
+// ask too; see [Question].Order. Compact must wait for them.
 func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Question) ([]*rollout.Turn, error) {
-	r := &request{isOrdered: c.Asked != nil && isAgentsGoroutine()}
-	// Only the goroutine of Compact is refused after the episode has ended. If another goroutine were refused, timing
-	// would decide whether the rollout has its turn.
+	r := &request{isOrdered: c.Asked != nil && orderOf(&q) == InOrder}
+	// Only a question in order is refused after the episode has ended. If a parallel one were refused, timing would
+	// decide whether the rollout has its turn.
 	if r.isOrdered && c.Asked.HasEnded {
 		return earlier, ErrEnded
 	}
@@ -94,6 +109,11 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	if err != nil {
 		return earlier, err
 	}
+	spent, release, err := c.Asked.reserve(ctx, q.MaxTokens, earlier)
+	if err != nil {
+		return earlier, err
+	}
+	defer release()
 	c.Asked.begin(r, earlier, &q, prompt.Tokens)
 	// The bytes of Begin are an upper bound for its ids, because each id has at least one byte.
 	longest := prompt.Tokens.Len() + len(q.Begin) + q.MaxTokens
@@ -101,7 +121,7 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	own := inquiry{
 		c: c, env: foldEnv{ToolEnv: foldTools(), shown: tools}, maxTokens: q.MaxTokens, question: q,
 		prompts: appending{first: prompt, after: len(earlier)}, inPlace: inPlace && (q.Separate || !q.Untrained),
-		skipped: r.number - 1 - len(earlier), variant: r.variant, spent: r.spent,
+		skipped: r.number - 1 - len(earlier), variant: r.variant, spent: spent,
 	}
 	if q.Acts {
 		own.callsAfter = new(c.Rollout.WithTurn(c.Asked.inOrder()...))
@@ -146,6 +166,8 @@ func (c *Compaction) complete(q *Question) error {
 	switch {
 	case q.Number < 0:
 		return fmt.Errorf("ask: Number is %d, must be at least 0", q.Number)
+	case q.Order > Parallel:
+		return fmt.Errorf("ask: Order is %d, must be InOrder or Parallel", q.Order)
 	case q.Begin != "" && (!can.ExactTokens || can.Encode == nil):
 		return fmt.Errorf("ask: Begin: %w", giventext.ErrNoTokenIDs)
 	}

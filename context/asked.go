@@ -3,9 +3,8 @@ package contexts
 import (
 	"cmp"
 	"fmt"
-	"runtime"
+	"math"
 	"slices"
-	"strings"
 	"sync"
 
 	"focus/internal/content"
@@ -19,6 +18,8 @@ type Asked struct {
 	// Spent counts further ids of MaxRolloutTokens that the questions cannot use, besides the ids that the rollout has
 	// sampled. For a context tool, these are the ids of the reply that calls it, and a reserve.
 	Spent int
+	// Tokens is how many ids all questions together may sample. With 0, no question waits for the budget.
+	Tokens int
 	// EnvIsClosed says that the rollout has used its last step, so the tools of the task run no more.
 	EnvIsClosed bool
 	// Legacy is set for a resumed run of an earlier release. There, no call of Ask changes the seed or the budget of another.
@@ -26,6 +27,8 @@ type Asked struct {
 
 	// Turns has the turns of the questions, in the form and the order in which they join the rollout.
 	Turns []*rollout.Turn
+	// Others has the turns that were sampled in another way than by [Compaction.Ask]; see [Asked.Record].
+	Others []*rollout.Turn
 	// SubAgents has the stop reason of each sub-agent, for the summary of the run. The manager may add to it.
 	SubAgents []rollout.StopReason
 	// HasActed says that a question has acted in the task's environment. Env and Workspace are then the session after
@@ -39,12 +42,34 @@ type Asked struct {
 	mu     sync.Mutex
 	closed bool
 	// seeds has the names of the seeds that are in use, by a recorded turn or by a running request.
-	seeds map[string]bool
-	// ranks has a sort key for each turn that was asked for outside the agent's goroutine. These turns stand first in
-	// Turns, in the same order.
+	seeds map[seedName]bool
+	// folds has, for each variant of the seeds, how many of its first numbers the notes of a built-in manager use.
+	folds map[string]int
+	// ranks has a sort key for each turn of a parallel question. These turns stand first in Turns, in the same order.
 	ranks []string
-	// sampled has the number of sampled ids of each turn that was asked for in the agent's goroutine.
-	sampled map[*rollout.FoldConversation]int
+	// charged has each turn that counts against the budget. reserved counts the ids that running requests may still sample.
+	charged  []*rollout.Turn
+	reserved int
+	// released is closed when a request ends. It is nil if no request waits for that.
+	released chan struct{}
+	// planTaken says that [PrefixSummary] has used the result of its plan.
+	planTaken bool
+}
+
+// Record adds turns that were not sampled by [Compaction.Ask]. They join the rollout, whether or not the manager
+// returns them. The built-in managers and the agent call it. The receiver may be nil.
+func (a *Asked) Record(turns ...*rollout.Turn) {
+	if a == nil || a.Legacy {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, t := range turns {
+		if !a.closed && !slices.Contains(a.Others, t) {
+			a.Others = append(a.Others, t)
+			a.charged = append(a.charged, t)
+		}
+	}
 }
 
 // Close ends the record, and returns its turns. A call of Ask that ends later is not recorded.
@@ -55,24 +80,22 @@ func (a *Asked) Close() []*rollout.Turn {
 	return a.Turns
 }
 
-// request is one call of [Compaction.Ask], with the seed and the budget that it was given.
+// seedName decides the seed of a request. Among the requests with one number, only one has an empty variant.
+type seedName struct {
+	number  int
+	variant string
+}
+
+// request is one call of [Compaction.Ask], with the seed that it was given.
 type request struct {
-	// isOrdered says that the call comes from the agent's goroutine, so that its order among the calls is
-	// the same in every run.
+	// isOrdered says that the call is [InOrder], so that its place among the calls is the same in every run.
 	isOrdered bool
-	// number and variant together decide the seed of the request, and seed is their combined name. Among the requests
-	// with one number, only one has an empty variant.
-	number        int
-	variant, seed string
+	seedName
 	// repeats counts the earlier requests that have asked for the same seed.
 	repeats int
 	// conversation is the number that tells a separate question's conversation from the others of the same step.
 	conversation int
-	// spent counts further ids of the rollout's budget that the reply cannot use, besides the ids of the rollout and of
-	// the question's earlier turns.
-	spent int
-	// rank is the sort key of the request's turn among the recorded turns. It is empty for a call from
-	// the agent's goroutine.
+	// rank is the sort key of the request's turn among the recorded turns. It is empty for a call in order.
 	rank string
 }
 
@@ -80,16 +103,12 @@ type request struct {
 // begins at this value, and has as many numbers.
 const unorderedConversations = 1 << 29
 
-// begin gives a call of Ask its seed and its budget. Neither depends on how fast other goroutines are, except that
+// begin gives a call of Ask its seed. That does not depend on how fast other goroutines are, except that
 // equal calls can swap their results. The receiver may be nil.
 func (a *Asked) begin(r *request, earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) {
 	r.number = cmp.Or(q.Number, len(earlier)+1)
 	r.conversation = r.number
-	if a == nil {
-		return
-	}
-	r.spent = a.Spent
-	if a.Legacy {
+	if a == nil || a.Legacy {
 		return
 	}
 	a.mu.Lock()
@@ -101,12 +120,11 @@ func (a *Asked) begin(r *request, earlier []*rollout.Turn, q *Question, prompt r
 			r.conversation = r.number
 		}
 		a.takeSeed(r, "")
-		r.spent += a.sampledBesides(earlier)
 	case q.Number > 0:
 		a.takeSeed(r, "")
 		r.rank = fmt.Sprintf("%09d-%09d", r.number, r.repeats)
 	default:
-		// Each call from another goroutine gets its seed from a hash of what it asks. If the first of them kept the
+		// Each parallel call gets its seed from a hash of what it asks. If the first of them kept the
 		// seed of its number, the scheduler would decide the replies.
 		digest := digestOf(earlier, q, prompt)
 		a.takeSeed(r, fmt.Sprintf("-%x", digest))
@@ -115,22 +133,83 @@ func (a *Asked) begin(r *request, earlier []*rollout.Turn, q *Question, prompt r
 	}
 	// Another request may have the same number, so the conversation's number comes from the seed instead.
 	if r.variant != "" {
-		r.conversation = unorderedConversations + int(uint64(rollout.DeriveSeed(r.seed))%unorderedConversations)
+		r.conversation = unorderedConversations + int(uint64(rollout.DeriveSeed(fmt.Sprint(r.number, r.variant)))%unorderedConversations)
 	}
 }
 
 // takeSeed gives a request a seed that no other request has. It counts up the variant until the name is free.
 func (a *Asked) takeSeed(r *request, variant string) {
 	r.variant = variant
-	for a.seeds[fmt.Sprint(r.number, r.variant)] {
+	for a.seeds[r.seedName] || r.number <= a.folds[r.variant] {
 		r.repeats++
 		r.variant = fmt.Sprintf("%s-again-%d", variant, r.repeats)
 	}
-	r.seed = fmt.Sprint(r.number, r.variant)
 	if a.seeds == nil {
-		a.seeds = map[string]bool{}
+		a.seeds = map[seedName]bool{}
 	}
-	a.seeds[r.seed] = true
+	a.seeds[r.seedName] = true
+}
+
+// takeFoldSeeds gives the notes of a built-in manager a variant of the seeds that no other request has. It holds all
+// numbers of that variant until [Asked.keepFoldSeeds]. The receiver may be nil.
+func (a *Asked) takeFoldSeeds() (variant string) {
+	if a == nil || a.Legacy {
+		return ""
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for n := 1; a.isInUse(variant); n++ {
+		variant = fmt.Sprintf("-notes-%d", n)
+	}
+	if a.folds == nil {
+		a.folds = map[string]int{}
+	}
+	a.folds[variant] = math.MaxInt
+	return variant
+}
+
+func (a *Asked) isInUse(variant string) bool {
+	for name := range a.seeds {
+		if name.variant == variant {
+			return true
+		}
+	}
+	return a.folds[variant] > 0
+}
+
+// keepFoldSeeds frees the seeds of a variant, except those of its first requests. The receiver may be nil.
+func (a *Asked) keepFoldSeeds(variant string, requests int) {
+	if a == nil || a.Legacy {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.folds[variant] = requests
+}
+
+// takePlan reports whether the result of the plan is still unused, and marks it as used. The receiver may be nil.
+func (a *Asked) takePlan() bool {
+	if a == nil || a.Legacy {
+		return true
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	wasTaken := a.planTaken
+	a.planTaken = true
+	return !wasTaken
+}
+
+// penalty returns the sum of the penalties of earlier notes in this step. The receiver may be nil.
+func (a *Asked) penalty() (sum float64) {
+	if a == nil {
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, t := range a.Others {
+		sum += t.Penalty
+	}
+	return sum
 }
 
 // digestOf returns a hash of a question, so that calls that ask the same get the same number.
@@ -144,16 +223,6 @@ func digestOf(earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) uint6
 		parts = append(parts, fmt.Sprint(t.Sampling.Seed))
 	}
 	return uint64(rollout.DeriveSeed(parts...))
-}
-
-// sampledBesides counts the ids that the questions of the agent's goroutine have sampled, except in the given turns.
-func (a *Asked) sampledBesides(turns []*rollout.Turn) (total int) {
-	for fold, ids := range a.sampled {
-		if !slices.ContainsFunc(turns, func(t *rollout.Turn) bool { return t.Fold == fold }) {
-			total += ids
-		}
-	}
-	return total
 }
 
 // rankOfLast returns the sort key under which the last of the given turns is recorded, or "" if it has none.
@@ -174,7 +243,7 @@ func (a *Asked) cancel(r *request) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delete(a.seeds, r.seed)
+	delete(a.seeds, r.seedName)
 }
 
 // add records the turn that answers a request. The receiver may be nil.
@@ -184,22 +253,20 @@ func (a *Asked) add(r *request, t *rollout.Turn) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch {
-	case a.closed:
-	case r.rank != "":
-		at, _ := slices.BinarySearch(a.ranks, r.rank)
-		a.ranks = slices.Insert(a.ranks, at, r.rank)
-		a.Turns = slices.Insert(slices.Clip(a.Turns), at, t)
-	default:
-		if a.sampled == nil {
-			a.sampled = map[*rollout.FoldConversation]int{}
-		}
-		a.sampled[t.Fold] = t.Context.Len() - t.PrefixLen
-		a.Turns = append(a.Turns, t)
+	if a.closed {
+		return
 	}
+	a.charged = append(a.charged, t)
+	if r.rank == "" {
+		a.Turns = append(a.Turns, t)
+		return
+	}
+	at, _ := slices.BinarySearch(a.ranks, r.rank)
+	a.ranks = slices.Insert(a.ranks, at, r.rank)
+	a.Turns = slices.Insert(slices.Clip(a.Turns), at, t)
 }
 
-// inOrder returns the turns that were asked for in the agent's goroutine, in the order of their calls.
+// inOrder returns the turns of the questions that are [InOrder], in the order of their calls.
 // The receiver may be nil.
 func (a *Asked) inOrder() []*rollout.Turn {
 	if a == nil {
@@ -223,29 +290,4 @@ func (a *Asked) find(t *rollout.Turn) *rollout.Turn {
 		}
 	}
 	return nil
-}
-
-// agentsStep is the prefix of the names of the functions from which the agent calls a context manager, as
-// a stack trace shows them.
-const agentsStep = "focus/agent.(*step)."
-
-// isAgentsGoroutine reports whether the caller runs in the goroutine in which the agent has called the manager. Only
-// there is the order of calls the same in every run. Nothing but the stack tells: a goroutine gets the same
-// Compaction and the same context, and whether two calls overlap is a matter of timing.
-func isAgentsGoroutine() bool {
-	var counters [64]uintptr
-	for skip := 0; ; skip += len(counters) {
-		n := runtime.Callers(skip, counters[:])
-		frames := runtime.CallersFrames(counters[:n])
-		for more := n > 0; more; {
-			var frame runtime.Frame
-			frame, more = frames.Next()
-			if strings.HasPrefix(frame.Function, agentsStep) {
-				return true
-			}
-		}
-		if n < len(counters) {
-			return false
-		}
-	}
 }

@@ -99,8 +99,11 @@ func (b Base) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
 }
 
 // Initialize lets the trigger check that the environment's state has what it reads.
-func (b Base) Initialize(_ context.Context, rs rollout.State, _ Agent) (rollout.State, error) {
-	if c, ok := b.Trigger.(StateChecker); ok {
+func (b Base) Initialize(_ context.Context, rs rollout.State, a Agent) (rollout.State, error) {
+	if err := checkWrapped(b.Trigger, a); err != nil {
+		return rs, err
+	}
+	if c, ok := outermost[StateChecker](b.Trigger, 0); ok {
 		if err := c.Check(rs.Env); err != nil {
 			return rs, fmt.Errorf("context trigger on task %s: %w", rs.Task.ID, err)
 		}
@@ -110,7 +113,7 @@ func (b Base) Initialize(_ context.Context, rs rollout.State, _ Agent) (rollout.
 
 // Relieve lets the trigger reset the state that made it fire.
 func (b Base) Relieve(state any) (any, error) {
-	if r, ok := b.Trigger.(Reliever); ok {
+	if r, ok := outermost[Reliever](b.Trigger, 0); ok {
 		return r.Relieve(state)
 	}
 	return state, nil

@@ -15,7 +15,7 @@ func BranchPointsOf(m Manager) (points rollout.BranchPoints, chosen bool) {
 	var choice rollout.BranchPoints
 	var unchosen rollout.BranchPoints = rollout.SparseCheckpoints{}
 	for _, each := range Members(m) {
-		own, ok := each.Manager.(Defaulter)
+		own, ok := As[Defaulter](each.Manager)
 		if !ok {
 			continue
 		}

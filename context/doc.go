@@ -31,7 +31,7 @@
 //
 // Besides changing messages, it can use the policy:
 //
-//   - [Compaction.AskOne] and [Compaction.Ask] sample a reply to any messages. That reply is trained.
+//   - [Compaction.AskOne] and [Compaction.Ask] sample a reply to any messages. That reply is trained. Name its [Order].
 //   - [Compaction.Act] runs the calls of such a reply in the environment, as those of a sub-agent.
 //   - [Compaction.Score] returns the logprobs of a given text.
 //   - [Result].Writes adds text to a reply. That text is not trained.
@@ -41,6 +41,7 @@
 //
 //   - To keep data of a branch, return it in [Result].Data, and read it with [rollout.State.ContextData].
 //     It forks with the rollout, so never change a value that you have returned.
+//   - A result without messages fails its rollout. A job warns of one that has no phrase of the task.
 //   - The agent leaves out a tool result whose call you have removed. agent.CheckResult finds the other faults of a result.
 //   - Compact is also called when a prompt cannot be sent. To compact as soon as the context is full,
 //     or never without the trigger, implement [OverflowCompactor].
@@ -50,6 +51,28 @@
 //   - [Base.Prepare] continues the ids of the last turn, so it shows no edit from Prepare or RecordReply.
 //     To edit a reply in your own Prepare, copy it with its ToolCalls, set Sampled to nil, and pass the
 //     messages to the Prepare of the agent's policy.
+//
+// # A wrapper
+//
+// A manager that embeds another one, also as the interface [Manager], has all its abilities. Where both have a method,
+// the outer one is called. This one counts the folds of any manager:
+//
+//		type counted struct {
+//			contexts.Manager
+//			folds *atomic.Int64
+//		}
+//
+//		func (m counted) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
+//			m.folds.Add(1)
+//			inner, _ := contexts.CompactorOf(m.Manager)
+//			return inner.Compact(ctx, c)
+//		}
+//
+//	  - Each reply that the wrapped manager samples joins the rollout once, whatever result the wrapper returns.
+//	  - A second call of a built-in Compact has new seeds, so a wrapper can retry. Make such calls one after another.
+//	  - A [List] that compacts cannot be wrapped. Wrap its managers.
+//	  - A trigger that embeds another one has its Check and Relieve. It cannot embed [Turns], which only [Base] can count.
+//	    Around [PromptTokens] it fires whenever the prompt is too long, also against invariant 12.
 //
 // # Invariants
 //

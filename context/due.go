@@ -48,6 +48,39 @@ func yieldLeaves(t Trigger, yield func(Trigger) bool) bool {
 	return true
 }
 
+// checkWrapped refuses a trigger of the user that embeds a trigger whose method Fires does not say when it is due. Only
+// [Base] can evaluate such a trigger, and it would then pass over the wrapper's own method.
+func checkWrapped(trigger Trigger, a Agent) error {
+	for wrapper := range leaves(trigger) {
+		for _, hidden := range hiddenBy(wrapper, 0) {
+			switch hidden := hidden.(type) {
+			case Turns:
+				return fmt.Errorf("the trigger %T wraps Turns, which never fires there: use Turns itself, and give the manager its own ShouldCompact", wrapper)
+			case PromptTokens:
+				if hidden.Max == 0 && atMost(defaultPromptTokens, windowOf(a)/2) < defaultPromptTokens {
+					return fmt.Errorf("the trigger %T wraps PromptTokens, which does not know the context length there: set its Max", wrapper)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// hiddenBy returns the single triggers that a trigger of the user wraps, at any depth.
+func hiddenBy(wrapper Trigger, depth int) (all []Trigger) {
+	for _, inner := range wrappedBy(wrapper) {
+		t, ok := inner.(Trigger)
+		if !ok || depth == maxWrappers {
+			continue
+		}
+		for leaf := range leaves(t) {
+			all = append(all, leaf)
+			all = append(all, hiddenBy(leaf, depth+1)...)
+		}
+	}
+	return all
+}
+
 // firesOnTokens reports whether a prompt is above a limit, and a compaction can be expected to free room.
 func firesOnTokens(rs *rollout.State, tokens, limit int, a Agent) bool {
 	if limit == 0 || tokens <= limit {
@@ -128,7 +161,7 @@ func firesOtherwise(trigger Trigger, rs *rollout.State, prompt rollout.Tokens) b
 // with its counter of calls used up, the environment would refuse all further calls.
 func (b Base) MustRelieve(c *Compaction) bool {
 	for t := range leaves(b.Trigger) {
-		if _, resets := t.(Reliever); resets && t.Fires(c.Prompt, c.State) {
+		if _, resets := outermost[Reliever](t, 0); resets && t.Fires(c.Prompt, c.State) {
 			return true
 		}
 	}

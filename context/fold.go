@@ -34,6 +34,11 @@ type fold struct {
 
 // run plays the fold and returns its notes.
 func (f *fold) run(ctx context.Context) (string, error) {
+	record, err := f.beginNotes(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer func() { record(f.turns) }()
 	end, err := f.askForNotes(ctx)
 	if err != nil {
 		return "", err
@@ -167,7 +172,7 @@ func (f *fold) structured(ctx context.Context, end rollout.State, text string) (
 func (f *fold) penalise(issue error) {
 	penalty := malformedPenalty
 	if limit := f.m.cfg.PenaltyCap; limit != nil {
-		had := f.c.Rollout.Scores().Penalty
+		had := f.c.Rollout.Scores().Penalty + f.c.Asked.penalty()
 		for _, t := range f.turns {
 			had += t.Penalty
 		}

@@ -102,7 +102,10 @@ func TestEveryHookIsCalled(t *testing.T) {
 	require.Equal(t, s.Seed, c.Seed)
 	require.Equal(t, 1, c.State.(env.Episode[looked]).State.Pages)
 	require.Same(t, s.Workspace, c.Workspace)
-	require.Same(t, a, c.Agent)
+	require.IsType(t, a, c.Agent, "a copy of the agent, which records what is derived from it")
+	require.Same(t, a.Policy(), c.Agent.Policy())
+	require.Same(t, a.Env(), c.Agent.Env())
+	require.Equal(t, a.Tools(), c.Agent.Tools())
 	require.Equal(t, 1, c.Rollout.Len(), "the checkpoint it starts from")
 	require.Equal(t, contexts.ReasonThreshold, c.Reason)
 

@@ -43,7 +43,7 @@ func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier .
 	runner, err := q.c.Agent.Derive(q.env, Derivation{
 		Context: q.prompts, InPlace: q.inPlace, Sampling: q.sampling, FinalInstruction: finalNotesInstruction,
 		MaxSteps: len(earlier) + max(1, q.steps), MaxTokens: q.maxTokens, Spent: rs.Generated() + q.spent,
-		Question: &q.question, Skipped: q.skipped, CallsAfter: q.callsAfter,
+		Question: &q.question, Skipped: q.skipped, CallsAfter: q.callsAfter, Unrecorded: true,
 	})
 	if err != nil {
 		return rollout.State{}, fmt.Errorf("fold task %s: %w", rs.Task.ID, err)
@@ -61,6 +61,25 @@ func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier .
 		return rollout.State{}, fmt.Errorf("fold: %w", err)
 	}
 	return end, nil
+}
+
+// beginNotes gives the notes of a built-in manager their seeds and their budget. Call end with their turns, also if
+// they are unusable. That records them, so they join the rollout whatever a wrapper makes of the result.
+func (q *inquiry) beginNotes(ctx context.Context) (end func([]*rollout.Turn), err error) {
+	// The notes can be demanded after the steps, and can then be repaired.
+	const moreReplies = 2
+	asked := q.c.Asked
+	spent, release, err := asked.reserve(ctx, (q.steps+moreReplies)*q.maxTokens, nil)
+	if err != nil {
+		return nil, err
+	}
+	q.spent = spent
+	q.variant = asked.takeFoldSeeds()
+	return func(turns []*rollout.Turn) {
+		asked.Record(turns...)
+		asked.keepFoldSeeds(q.variant, len(turns))
+		release()
+	}, nil
 }
 
 // refusedAsTooLong reports whether a fold has ended because its first request did not fit.

@@ -29,7 +29,7 @@ func Members(m Manager) []Member {
 		return l.Members()
 	}
 	m = asConstructed(m)
-	_, noStep := m.(interface{ costsNoStep() })
+	_, noStep := As[interface{ costsNoStep() }](m)
 	return []Member{{Manager: m, NoStep: noStep}}
 }
 
@@ -100,7 +100,7 @@ func (l *List) Apply(ctx context.Context, rs rollout.State, action rollout.Actio
 // implementing returns the managers of a list that implement an interface.
 func implementing[T any](l *List) (all []T) {
 	for _, each := range l.members {
-		if m, ok := each.Manager.(T); ok {
+		if m, ok := As[T](each.Manager); ok {
 			all = append(all, m)
 		}
 	}
@@ -115,7 +115,7 @@ func (l *List) Defaults() Defaults {
 		all.BranchPoints = points
 	}
 	for _, each := range l.members {
-		m, ok := each.Manager.(Defaulter)
+		m, ok := As[Defaulter](each.Manager)
 		if !ok {
 			continue
 		}

@@ -1,10 +1,40 @@
 package contexts
 
-import "focus/env"
+import (
+	"fmt"
+	"reflect"
+
+	"focus/env"
+	"focus/policy"
+)
+
+// unusable stands in for a built-in manager that cannot work. No agent accepts it.
+type unusable struct {
+	Base
+	why error
+}
+
+func (m unusable) CheckPolicy(policy.Policy) error { return m.why }
+
+// asWrapped is [asConstructed] for a manager that a wrapper holds in an interface. A literal with tools is unusable
+// there, because the wrapper gives their calls to the literal itself, which has none.
+func asWrapped(m Manager) Manager {
+	made := asConstructed(m)
+	switch made.(type) {
+	case *ContextTools, *Workspace:
+		if made != m {
+			return unusable{why: fmt.Errorf("the wrapped context manager %T is a literal, which has no tools: make it with its constructor", m)}
+		}
+	}
+	return made
+}
 
 // asConstructed returns the literal of a built-in manager as its constructor would have made it, with the default
 // options. Any other manager stays as it is.
 func asConstructed(m Manager) Manager {
+	if v := reflect.ValueOf(m); v.Kind() == reflect.Pointer && v.IsNil() && isBuiltIn(v.Type().Elem()) {
+		return unusable{why: fmt.Errorf("the context manager is a nil %T: check the error of its constructor", m)}
+	}
 	switch m := m.(type) {
 	case Summarize:
 		return m.constructed()

@@ -12,7 +12,7 @@ import (
 )
 
 // Manager decides what the policy sees. Embed [Base] for the defaults. The interfaces
-// below are optional: the agent uses each one that a manager implements.
+// below are optional: the agent uses each one that a manager implements, or else a manager that it wraps; see [As].
 type Manager interface {
 	// Prepare renders the prompt of the next generation.
 	Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error)
@@ -133,7 +133,7 @@ type Compaction struct {
 	MaxPrompt, MaxSequence int
 	// Forced says that someone wants to see a compaction, as `focus doctor` does. So decline only if there is no other way.
 	Forced bool
-	// Asked records the turns of [Compaction.Ask]. The agent sets it. If it is nil, only [Result].Turns count.
+	// Asked records the turns that are sampled for the compaction. The agent sets it. If it is nil, only [Result].Turns count.
 	Asked *Asked
 	// Planned is nil unless the manager has made a [Plan] that still fits. It waits for the result of that plan, and
 	// adds the messages that have come since.
@@ -183,7 +183,7 @@ type OverflowCompactor interface{ CompactsOnOverflow() bool }
 
 // Manages reports whether m can remove or replace messages.
 func Manages(m Manager) bool {
-	if s, ok := m.(Schemer); ok && len(s.Schemas()) > 0 {
+	if s, ok := As[Schemer](m); ok && len(s.Schemas()) > 0 {
 		return true
 	}
 	return Compacts(m)
@@ -194,17 +194,19 @@ func Compacts(m Manager) bool {
 	if l, ok := m.(*List); ok {
 		return slices.ContainsFunc(l.Members(), func(each Member) bool { return Compacts(each.Manager) })
 	}
-	if _, ok := m.(Compactor); !ok {
+	if _, ok := CompactorOf(m); !ok {
 		return false
 	}
-	t, ok := m.(interface{ HasTrigger() bool })
-	return !ok || t.HasTrigger() || decidesItself(m)
+	// A wrapper with its own ShouldCompact decides alone, whatever the trigger of the wrapped manager is.
+	decider, _ := As[shouldCompacter](m)
+	t, ok := decider.(interface{ HasTrigger() bool })
+	return !ok || t.HasTrigger() || decidesItself(decider)
 }
 
 // Result is the compacted context.
 type Result struct {
-	// Messages is the whole new conversation, so it usually begins with [Compaction].Seed. To change nothing, set
-	// Unchanged. A reply whose text or calls were edited loses its sampled ids.
+	// Messages is the whole new conversation, so it usually begins with [Compaction].Seed. Without any, the rollout fails:
+	// to change nothing, set Unchanged. A reply whose text or calls were edited loses its sampled ids.
 	Messages []rollout.Message
 	// OpenIDs take the place of [Compaction].OpenIDs in the prompt, unless they are nil. The environment and the
 	// rewards still get the whole reply, and with it what the manager has appended to its end.
@@ -213,8 +215,8 @@ type Result struct {
 	Unchanged bool
 	// State is the new state of the environment. Nil keeps it.
 	State any
-	// Turns are the turns that were generated for the compaction, in order. Those of [Compaction.Ask] may be left
-	// out. To give one of them an Issue or a Penalty, put a changed copy here.
+	// Turns are the turns that were generated for the compaction, in order. They join the rollout also if they are
+	// left out. To give one of them an Issue or a Penalty, put a changed copy here.
 	Turns []*rollout.Turn
 	// Replaced is the range of messages that were replaced; zero means all.
 	Replaced rollout.Span
@@ -286,6 +288,9 @@ type Derivation struct {
 	Skipped int
 	// CallsAfter is a rollout whose call ids the replies must not repeat. It may be nil.
 	CallsAfter *rollout.State
+	// Unrecorded lets the turns of the derived agent join the rollout only through [Result].Turns. By default, all that
+	// its Run samples during a compaction joins the rollout.
+	Unrecorded bool
 }
 
 // Runner plays a rollout from a checkpoint to its end.

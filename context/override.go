@@ -5,9 +5,12 @@ import (
 	"runtime"
 )
 
+// This file guesses whether a manager has its own ShouldCompact, from the origin of that method. Released managers embed
+// [Base] and declare nothing, and a job must not take them for managers that never compact. No other code may guess so.
+
 // decidesItself reports whether a context manager has its own ShouldCompact, but still the HasTrigger of [Base]. That
 // inherited method cannot know that the manager decides when to compact.
-func decidesItself(m Manager) bool {
+func decidesItself(m any) bool {
 	// Each method name is a constant in its call of MethodByName. Otherwise the linker would have to keep every method
 	// of the program.
 	shouldCompact := func(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("ShouldCompact") }
@@ -22,7 +25,7 @@ func overrides(v reflect.Value, find func(reflect.Type) (reflect.Method, bool)) 
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
-	if !v.IsValid() || v.Type().PkgPath() == reflect.TypeFor[Base]().PkgPath() {
+	if !v.IsValid() || isBuiltIn(v.Type()) {
 		return false
 	}
 	for _, receiver := range []reflect.Type{v.Type(), reflect.PointerTo(v.Type())} {

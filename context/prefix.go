@@ -173,7 +173,8 @@ func promptLength(rs *rollout.State, p policy.Prompt) int {
 // Compact replaces the older part of the conversation by a summary. It returns
 // [ErrDeclined] when there is nothing to summarise or a hook declines.
 func (m *PrefixSummary) Compact(ctx context.Context, c Compaction) (Result, error) {
-	if c.Planned != nil {
+	// A second call is a retry by a wrapper, so it asks anew.
+	if c.Planned != nil && c.Asked.takePlan() {
 		return c.Planned(ctx)
 	}
 	return m.Resume(ctx, c, PrefixCheckpoint{Phase: PhaseSelect, Reason: c.Reason})

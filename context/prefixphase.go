@@ -158,11 +158,11 @@ func (m *PrefixSummary) selectCut(c *Compaction, view summary.View) (int, bool) 
 }
 
 // askForSummary asks in place if it may and can, and else in a conversation of its own.
-func (m *PrefixSummary) askForSummary(ctx context.Context, c *Compaction, at PrefixCheckpoint) (rollout.State, error) {
-	q := inquiry{c: c, env: foldEnv{ToolEnv: foldTools()}, sampling: m.cfg.Sampling, maxTokens: at.MaxTokens}
+func (m *PrefixSummary) askForSummary(ctx context.Context, q *inquiry, at PrefixCheckpoint) (rollout.State, error) {
+	c := q.c
 	if m.cfg.InPlace {
 		// The prompt still offers the tools of the task. So a model that calls one is asked once more.
-		twice := q
+		twice := *q
 		twice.steps = 1
 		end, err := twice.askInPlace(ctx, summary.InPlacePrompt(m.instructionsFor(c)), at.MaxTokens)
 		if !errors.Is(err, errNotInPlace) {
@@ -175,11 +175,18 @@ func (m *PrefixSummary) askForSummary(ctx context.Context, c *Compaction, at Pre
 
 // summarize asks the model for the summary.
 func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
-	end, err := m.askForSummary(ctx, &c, at)
+	q := &inquiry{c: &c, env: foldEnv{ToolEnv: foldTools()}, sampling: m.cfg.Sampling, maxTokens: at.MaxTokens}
+	record, err := q.beginNotes(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	var turns []*rollout.Turn
+	defer func() { record(turns) }()
+	end, err := m.askForSummary(ctx, q, at)
 	if err != nil {
 		return Result{}, fmt.Errorf("summarise task %s: %w", c.Rollout.Task.ID, err)
 	}
-	turns := slices.Collect(end.Turns())
+	turns = slices.Collect(end.Turns())
 	reply := summary.CheckReply(end, rollout.FinishStop)
 	if reply.Reason != "" {
 		why := summaryFailures[reply.Reason]

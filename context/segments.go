@@ -37,7 +37,7 @@ type Segmenter interface {
 
 // SegmentationOf returns where m cuts replies, and false if it does not.
 func SegmentationOf(m Manager) (Segmentation, bool) {
-	if s, ok := m.(Segmenter); ok {
+	if s, ok := As[Segmenter](m); ok {
 		return s.Segmentation()
 	}
 	return Segmentation{}, false

@@ -171,7 +171,7 @@ func (t AnyOf) Fires(prompt rollout.Tokens, state any) bool {
 func (t AnyOf) Check(state any) error {
 	var errs []error
 	for _, each := range t.triggers {
-		if c, ok := each.(StateChecker); ok {
+		if c, ok := outermost[StateChecker](each, 0); ok {
 			errs = append(errs, c.Check(state))
 		}
 	}
@@ -181,7 +181,7 @@ func (t AnyOf) Check(state any) error {
 // Relieve lets every trigger reset its part of the state.
 func (t AnyOf) Relieve(state any) (any, error) {
 	for _, each := range t.triggers {
-		r, ok := each.(Reliever)
+		r, ok := outermost[Reliever](each, 0)
 		if !ok {
 			continue
 		}

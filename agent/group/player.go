@@ -143,7 +143,7 @@ func (p *Player) check() error {
 
 func cutsReplies(m contexts.Manager) bool {
 	_, cuts := contexts.SegmentationOf(m)
-	own, hasDefaults := m.(contexts.Defaulter)
+	own, hasDefaults := contexts.As[contexts.Defaulter](m)
 	return cuts || hasDefaults && own.Defaults().Action == rollout.ActionTokenChunk
 }
 

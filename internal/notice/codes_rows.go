@@ -56,6 +56,9 @@ var (
 	FoldBad = define("fold-bad",
 		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts. Or a rollout went on unfolded after them.",
 		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says.")
+	TaskLost = define("task-lost",
+		"A context manager has returned a conversation that has no phrase of the task's user messages.",
+		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model should go on without the task, ignore the warning.")
 	FoldCut = define("fold-cut",
 		"A limit ended a rollout while its context was compacted.",
 		"Raise `context.max_reply_tokens`, or keep less after a fold.")

@@ -23,7 +23,7 @@ func fits(s search.Strategy, environment env.Env, m contexts.Manager, values boo
 	}
 	if s.Segments() {
 		_, cuts := contexts.SegmentationOf(m)
-		d, ok := m.(contexts.Defaulter)
+		d, ok := contexts.As[contexts.Defaulter](m)
 		if !cuts && (!ok || d.Defaults().Action != rollout.ActionTokenChunk) {
 			errs = append(errs, fmt.Errorf("%s branches within a reply: use context: {kind: segments, tokens: N}", s.Name))
 		}

@@ -64,7 +64,7 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
 	}
 	a, isAgent := from.Player.(loop)
-	if m, ok := from.agent.Context.(contexts.Rehearser); ok && isAgent {
+	if m, ok := contexts.As[contexts.Rehearser](from.agent.Context); ok && isAgent {
 		own, err := a.ForTask(&s.Task)
 		if err != nil {
 			return err

@@ -19,7 +19,7 @@ func traceOf(m contexts.Manager) (trace engine.ManagerTrace) {
 			trace.Edits = trace.Edits || !method.OnlyRewrites(each.Manager)
 		}
 	}
-	if s, ok := m.(contexts.Schemer); ok {
+	if s, ok := contexts.As[contexts.Schemer](m); ok {
 		trace.Tools = len(s.Schemas())
 	}
 	return trace

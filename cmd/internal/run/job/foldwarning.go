@@ -49,7 +49,7 @@ func (ss Sources) FoldAdvice() string {
 
 func (s *Source) lacksGuidedFold() bool {
 	for _, member := range contexts.Members(s.agent.Context) {
-		if m, ok := member.Manager.(*contexts.Summarize); ok && m.Config().Guided {
+		if m, ok := contexts.As[*contexts.Summarize](member.Manager); ok && m.Config().Guided {
 			return false
 		}
 	}

@@ -124,6 +124,9 @@ func (p *Plan) warnOfUncalled(manager contexts.Manager) {
 		if advice := uncalledAdvice(m); advice != "" {
 			p.Warnings.WarnAbout(notice.MethodIgnored, fmt.Sprintf("%T", m), fmt.Sprintf("the context manager %T never compacts. %s", m, advice))
 		}
+		if cut, ok := m.(contexts.Segments); ok && cut == (contexts.Segments{}) {
+			p.Warnings.WarnAbout(notice.MethodIgnored, "Segments", "contexts.Segments has no Tokens, so it cuts a reply only at the agent's MaxTokens. Set Tokens")
+		}
 	}
 }
 
@@ -135,7 +138,7 @@ func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, t
 		return
 	}
 	for _, member := range contexts.Members(manager) {
-		m, ok := member.Manager.(*contexts.Summarize)
+		m, ok := contexts.As[*contexts.Summarize](member.Manager)
 		if ok && !m.Config().InPlace && m.Config().FoldWorkspace == nil {
 			p.Warnings.WarnAbout(notice.MethodIgnored, foldnotes.RecallTool, "a fold of summarize stores texts in the environment's workspace, but the task has no tool `recall`. "+
 				"Unless another tool reads them, add the context manager `workspace`")
@@ -146,15 +149,39 @@ func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, t
 // uncalledAdvice says what to change so that the agent calls the method Compact of a context manager. The result is
 // empty if the agent can call that method, or if the manager has none.
 func uncalledAdvice(m contexts.Manager) string {
-	if _, ok := m.(contexts.Compactor); !ok {
+	if _, ok := contexts.CompactorOf(m); !ok {
 		if m != nil && reflect.PointerTo(reflect.TypeOf(m)).Implements(reflect.TypeFor[contexts.Compactor]()) {
 			return "Its methods have a pointer receiver, so pass a pointer"
 		}
+		if field := fieldThatCompacts(m); field != "" {
+			return fmt.Sprintf("Its field %s does, so embed that, or return it from a method Unwrap() contexts.Manager", field)
+		}
 		return ""
 	}
-	overflow, ok := m.(contexts.OverflowCompactor)
+	overflow, ok := contexts.As[contexts.OverflowCompactor](m)
 	if contexts.Compacts(m) || ok && overflow.CompactsOnOverflow() || method.IsManager(m) {
 		return ""
 	}
 	return "Set its Trigger, as contexts.NewKeepRecent does, or give it a method ShouldCompact"
+}
+
+// fieldThatCompacts returns the name of a field in which a context manager holds one that has the method Compact, or "".
+func fieldThatCompacts(m contexts.Manager) string {
+	v := reflect.Indirect(reflect.ValueOf(m))
+	if v.Kind() != reflect.Struct {
+		return ""
+	}
+	for field, value := range v.Fields() {
+		if value.Kind() == reflect.Interface {
+			value = value.Elem()
+		}
+		if !value.IsValid() {
+			continue
+		}
+		isList := value.Type() == reflect.TypeFor[*contexts.List]()
+		if !field.Anonymous && (isList || value.Type().Implements(reflect.TypeFor[contexts.Compactor]())) {
+			return field.Name
+		}
+	}
+	return ""
 }

@@ -27,7 +27,7 @@ func (s *Source) fallBackToText() {
 // readsCalls reports whether the agent loop finds tool calls in the replies of its policy.
 func readsCalls(c agent.Config) bool {
 	_, joinsSegments := contexts.SegmentationOf(c.Context)
-	if m, ok := c.Context.(contexts.Defaulter); ok && !joinsSegments && m.Defaults().Action == rollout.ActionTokenChunk {
+	if m, ok := contexts.As[contexts.Defaulter](c.Context); ok && !joinsSegments && m.Defaults().Action == rollout.ActionTokenChunk {
 		return false
 	}
 	p, _, err := parser.Choose(c.Parser, c.Policy.Abilities().Template, true)

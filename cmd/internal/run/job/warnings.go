@@ -93,6 +93,9 @@ func (r *running) warn(p rundir.Progress) {
 	channel := r.live.Plan.Warnings
 	r.live.Gather()
 	channel.Warn(notice.FoldBad, r.live.Sources.badFoldWarning(p))
+	if lost := p.Notes.LostTask; lost > 0 {
+		channel.Warn(notice.TaskLost, fmt.Sprintf("in %d rollouts, a context manager has removed the task, so the model went on without it. Begin the new messages with `c.seed`, or `Compaction.Seed` in Go", lost))
+	}
 	r.constantRewards.Warn(channel)
 	r.live.Sources.warnOfUnusedRewards(&p.Tally)
 	channel.Warn(notice.ServerGone, GoneWarning(r.outageWait))

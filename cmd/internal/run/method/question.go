@@ -133,6 +133,7 @@ func (qs *questions) sample(ctx context.Context, th *thread, ahead int) sampled 
 	q := contexts.Question{
 		Messages: th.messages, MaxTokens: th.MaxTokens, Untrained: !th.Train, Stop: th.Stop,
 		Separate: th.apart, Tools: th.tools, Acts: th.acts(), Number: qs.taken + ahead + 1,
+		Order: contexts.InOrder, // each request has a record of its own, in which it is the only one
 	}
 	earlier := th.turns
 	if !th.apart && ahead == 0 {

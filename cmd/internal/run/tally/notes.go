@@ -23,12 +23,15 @@ type Notes struct {
 	Rollouts int `json:"rollouts_with_bad,omitempty"`
 	// Discarded counts the bad notes that could not be used, and after which the rollout went on.
 	Discarded int `json:"discarded,omitempty"`
+	// LostTask counts the rollouts in which a context manager has removed the task.
+	LostTask int `json:"lost_task,omitempty"`
 }
 
 func (n *Notes) add(o Notes) {
 	n.Count += o.Count
 	n.Rollouts += o.Rollouts
 	n.Discarded += o.Discarded
+	n.LostTask += o.LostTask
 	sum(&n.Faults, o.Faults)
 }
 
@@ -52,8 +55,12 @@ func (n Notes) BadText() string {
 // Notes counts the notes of a rollout that has ended, and the calls that its folds have refused.
 func (c *Counters) Notes(ctx context.Context, s *rollout.State, decode foldcheck.Decode, tools []rollout.ToolSchema) {
 	found := foldcheck.Of(s, decode, tools)
+	lostTask := foldcheck.LostTask(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if lostTask {
+		c.t.Notes.LostTask++
+	}
 	for _, t := range found.RefusedCalls {
 		count(&c.refusedCalls, t, 1)
 		if c.refusedCalls[t] == 1 {
