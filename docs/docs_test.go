@@ -147,6 +147,11 @@ func TestPagesShowTheirGoPrograms(t *testing.T) {
 	}
 }
 
+func TestGuideShowsThePolicyThatATestRuns(t *testing.T) {
+	_, code, _ := strings.Cut(read(t, "cmd/ownpolicy_test.go"), "\n)\n\n")
+	assert.Contains(t, read(t, "docs/guides/go.md"), "```go\n"+code+"```")
+}
+
 func TestTutorialHasTheExampleOfTheReadme(t *testing.T) {
 	parts := matches(`(?m)^((?:class|def) .*\n(?:\n? .*\n)+|(?:train|test|job|args)\b.* = .*\n)`, read(t, "README.md"))
 	require.Len(t, parts, 7)
