@@ -56,6 +56,7 @@ func (t *FuncTree) Ask(questions ...Question) ([]Reply, error) {
 	if err := t.enter("Ask"); err != nil {
 		return nil, err
 	}
+	defer t.leave()
 	asked := make([]Question, len(questions))
 	compared := make([]Question, len(questions))
 	for i, q := range questions {
@@ -130,6 +131,7 @@ func (t *FuncTree) Score(requests ...rollout.ScoreRequest) ([]rollout.ScoreResul
 	if err := t.enter("Score"); err != nil {
 		return nil, err
 	}
+	defer t.leave()
 	requests = slices.Clone(requests)
 	of := func(can *Abilities) policyCall[rollout.ScoreRequest, rollout.ScoreResult] { return can.Score }
 	scores, err := askPolicy(t, "Score", requests, of, requests)

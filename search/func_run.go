@@ -123,7 +123,7 @@ func (r *FuncRun) start(ctx context.Context) *coroutine {
 			}
 		}()
 		t.yield = yield
-		t.goroutine = goroutineID()
+		defer t.close()
 		co.err = r.run(ctx, t)
 	})
 	return co

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -204,11 +205,6 @@ func TestAMisuseFailsTheSearchEvenIfItIsIgnored(t *testing.T) {
 			t.Release(p...)
 			expand(t, Fork{From: p})
 		},
-		"another goroutine": func(t *FuncTree, p Path) {
-			var wg sync.WaitGroup
-			wg.Go(func() { expand(t, Fork{From: p}) })
-			wg.Wait()
-		},
 	} {
 		t.Run(want, func(t *testing.T) {
 			p := newFuncPlay(t, Func{Run: body(func(tree *FuncTree) error {
@@ -359,5 +355,48 @@ func TestAFuncRefusesWhatWouldMixUpItsRounds(t *testing.T) {
 		require.NoError(t, s.Validate())
 		change(&s)
 		require.ErrorContains(t, s.Validate(), want)
+	}
+}
+
+func TestAFuncMayCallItsTreeFromAnotherGoroutine(t *testing.T) {
+	p := newFuncPlay(t, Func{Run: body(func(tree *FuncTree) error {
+		var wg sync.WaitGroup
+		for range 2 {
+			wg.Go(func() { expand(tree, Fork{From: tree.Root.Times(1)}) })
+			wg.Wait()
+		}
+		return nil
+	}).run})
+	require.NoError(t, p.grow(t.Context()))
+	assert.Len(t, p.Tree().Node(Root).Children(), 2)
+}
+
+func TestOverlappingCallsOfATreeAreRefused(t *testing.T) {
+	for want, meanwhile := range map[string]func(*FuncTree, *sync.WaitGroup){
+		"Expand was called while another goroutine": func(tree *FuncTree, first *sync.WaitGroup) {
+			_, _ = tree.Expand(Fork{From: tree.Root.Times(1)})
+			first.Wait()
+			var late sync.WaitGroup
+			late.Go(func() { _, _ = tree.Expand(Fork{From: tree.Root.Times(1)}) }) // this must not panic
+			late.Wait()
+		},
+		"has returned while another goroutine": func(*FuncTree, *sync.WaitGroup) {},
+	} {
+		t.Run(want, func(t *testing.T) {
+			isWaiting := make(chan struct{})
+			p := newFuncPlay(t, Func{Run: body(func(tree *FuncTree) error {
+				var first sync.WaitGroup
+				first.Go(func() { _, _ = tree.Expand(Fork{From: tree.Root.Times(1)}) })
+				<-isWaiting
+				meanwhile(tree, &first)
+				return nil
+			}).run})
+			require.NoError(t, p.Plan(t.Context(), Abilities{}))
+			close(isWaiting)
+			for p.run.refused() == nil {
+				runtime.Gosched()
+			}
+			require.ErrorContains(t, p.grow(t.Context()), want)
+		})
 	}
 }

@@ -4,9 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"reflect"
-	"runtime"
 	"slices"
-	"strings"
+	"sync"
 
 	"focus/rollout"
 )
@@ -20,9 +19,9 @@ const (
 	maxCalls = 1 << 17
 )
 
-// FuncTree is what a [Func] is given: the tree of one task. Only the goroutine that runs the function can call its
-// methods, because the order of calls from several would depend on timing. To do things at the same time, pass
-// several arguments to one call.
+// FuncTree is what a [Func] is given: the tree of one task. Its methods must be called one after another, because
+// the order of overlapping calls would depend on timing. To do things at the same time, pass several arguments to one
+// call.
 type FuncTree struct {
 	// Root is the node at the start of the task, before any reply.
 	Root *FuncNode
@@ -42,9 +41,10 @@ type FuncTree struct {
 	// smaller one forgets, and 0 sets. The search fails if amount is not finite, or if it adds a name to 1,024 others.
 	AddShared func(name string, amount, keep float64)
 
-	run       *FuncRun
-	yield     func(struct{}) bool
-	goroutine string
+	run   *FuncRun
+	yield func(struct{}) bool
+	// inUse is locked during each call, and after the function has returned.
+	inUse sync.Mutex
 	// calls counts the calls of the tree that have waited for an answer. idleCalls counts the latest calls in a row
 	// that had nothing to wait for.
 	calls, idleCalls int
@@ -91,6 +91,7 @@ func (t *FuncTree) Expand(forks ...Fork) ([]Path, error) {
 	if err := t.enter("Expand"); err != nil {
 		return nil, err
 	}
+	defer t.leave()
 	calls, err := t.callsOf(forks)
 	if err != nil {
 		return nil, t.end(t.run.refuse(err))
@@ -174,6 +175,7 @@ func (t *FuncTree) Release(nodes ...*FuncNode) {
 		// Release returns no error. The search's next call that waits reports it.
 		return
 	}
+	defer t.leave()
 	for _, n := range nodes {
 		// A finished rollout is not released, because a reward may still need its session.
 		if n.run == t.run && n.ID != Root && !n.Done() && !n.isReleased {
@@ -183,18 +185,36 @@ func (t *FuncTree) Release(nodes ...*FuncNode) {
 	}
 }
 
-// enter returns an error if the search's function may not call its tree: the search has failed, or the call comes from
-// another goroutine.
+// enter begins a call, which must end with leave. It returns an error instead if the search has failed, or another call
+// is under way.
 func (t *FuncTree) enter(method string) error {
-	if goroutineID() != t.goroutine {
-		return t.run.refuse(misusef("%s was called by another goroutine than the search: pass several arguments to one call", method))
+	if !t.inUse.TryLock() {
+		return t.run.refuse(misusef("%s was called while another goroutine used the tree: pass several arguments to one call", method))
 	}
-	// A function that calls its tree again after an error gets a panic, because it could otherwise loop for ever.
-	// [FuncRun.start] recovers it.
-	if t.ended != nil {
+	if t.ended == nil && t.end(t.run.refused()) == nil {
+		return nil
+	}
+	defer t.leave()
+	// A function that goes on calling after an error gets a panic, because it could otherwise loop for ever.
+	// [FuncRun.start] recovers it. The first calls get only the error: they can come from goroutines of the function,
+	// in which nothing recovers a panic.
+	t.idleCalls++
+	if t.idleCalls > maxIdleCalls {
 		panic(t.ended)
 	}
-	return t.end(t.run.refused())
+	return t.ended
+}
+
+func (t *FuncTree) leave() { t.inUse.Unlock() }
+
+// close refuses all further calls. It waits for the call of a goroutine that the function has left behind, because
+// that goroutine must be the one that gets the answer.
+func (t *FuncTree) close() {
+	if t.inUse.TryLock() {
+		return
+	}
+	_ = t.run.refuse(misusef("the search has returned while another goroutine used the tree: wait for that goroutine"))
+	t.inUse.Lock()
 }
 
 // end records the error with which the search's function is told to return, and returns it. A nil error lets the
@@ -234,11 +254,4 @@ func (t *FuncTree) wait(request any, serve func(context.Context) (any, error)) (
 		return nil, t.end(ErrEnded)
 	}
 	return c.answer, nil
-}
-
-// goroutineID reads the number of the goroutine from its stack, which begins with "goroutine 18 [".
-func goroutineID() string {
-	var text [40]byte
-	id, _, _ := strings.Cut(string(text[:runtime.Stack(text[:], false)]), "[")
-	return id
 }
