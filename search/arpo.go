@@ -15,6 +15,10 @@ import (
 // add up the entropies of 20 ids and [FirstSurprise] takes their mean, so that
 // a short reply does not look more certain. Weight and RootSplit are therefore
 // 20 times as large as in the papers.
+//
+// It rates the reply after a tool result, so it chooses a fork with hindsight.
+// The authors' code rates the reply that called the tool, and
+// examples/methods/arpo.py follows that code.
 type ARPO struct {
 	// Size is the number of rollouts of a tree, also those that failed; M in the
 	// paper. Default 16.
@@ -30,8 +34,9 @@ type ARPO struct {
 	// Weight says how much a higher entropy raises the probability of a branch, w in the
 	// paper. Default 4.
 	Weight float64 `yaml:"weight"`
-	// Vocabulary is the number of token ids of the model, |V| in the paper. Default
-	// 1,152, as the embedded model.
+	// Vocabulary is the number of token ids of the model, |V| in the paper. It is not read
+	// from the model, so set it: for Qwen, the default makes `weight` act 1.7 times as
+	// strongly. Default 1,152, as the embedded model.
 	Vocabulary int `yaml:"vocabulary"`
 	// Score measures an edge. Default [FirstSurprise] of 20 ids.
 	Score Uncertainty

@@ -7,8 +7,9 @@ import (
 
 // SPOTree builds a full tree, as SPO-tree does (arXiv 2505.23564). Every node
 // of a level has the same number of children, each one segment long. The edges
-// of the last level go to the end of the rollout. It uses no outcomes. The
-// paper's estimator is tree.td with child-mean values.
+// of the last level go to the end of the rollout. It uses no outcomes. Its
+// estimator is tree.td with child-mean values and weights, which is unbiased.
+// The authors give every edge the same weight, as examples/methods/spo.py does.
 type SPOTree struct {
 	// Widths has the number of children of each node, by level from the root.
 	// Default 6, 6, 6: at most 216 rollouts on 258 edges.

@@ -11,6 +11,9 @@ import (
 // that has not ended forks after each segment, and the forks of paths that
 // ended go to the others. It uses no outcomes. It needs decisions with a
 // limited number of tokens.
+//
+// The authors' code always starts two paths, and gives the remainder of a level
+// to its last path. examples/methods/treepo.py follows that code.
 type TreePO struct {
 	// Size is the number of rollouts of a tree, also those that failed. Default
 	// 16.
@@ -51,7 +54,7 @@ const (
 	Confident Allocation = "confident"
 )
 
-// DefaultTreePO has the values of the paper's recipe.
+// DefaultTreePO has the values that the paper's recipe names.
 func DefaultTreePO() TreePO {
 	return TreePO{Size: 16, FirstMin: 2, FirstMax: 8, Fork: 2, Depth: 14, Allocation: FixedAvg, Score: MeanSurprise{}, Temperature: 1}
 }

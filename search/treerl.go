@@ -16,6 +16,7 @@ import (
 // strategy before the edge with that token: a turn, or a segment if the context
 // manager splits replies. Its code trains 16 of 30 rollouts and always includes
 // a correct one, which is biased; here all are trained.
+// examples/methods/treerl.yaml follows the authors in both.
 type TreeRL struct {
 	// Chains is the number of rollouts from the root. Each starts a subtree.
 	// Default 6.

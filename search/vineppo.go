@@ -8,7 +8,8 @@ import "errors"
 //
 // Two things differ from the paper. The value of a step also counts the chain
 // itself, not only the probes. The value of the task is the mean over the
-// chains, without probes.
+// chains, without probes. examples/methods/vineppo.py follows the authors in
+// both.
 type VinePPO struct {
 	// Chains is the number of trained rollouts. Default 8, as in the paper.
 	Chains int `yaml:"chains"`

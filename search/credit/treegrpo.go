@@ -6,12 +6,12 @@ import "fmt"
 type TreeGRPOForm string
 
 const (
-	// TreeGRPOSum is z_tree(R) + z_task(R), as in the paper. A tree with one
-	// leaf adds 0, whatever the singleton rule.
+	// TreeGRPOSum is z_tree(R) + z_task(R), as in the paper and in the authors'
+	// scripts. A tree with one leaf adds 0, whatever the singleton rule.
 	TreeGRPOSum TreeGRPOForm = "sum"
-	// TreeGRPOSeq is z_tree(z_task(R)), as in the released code. It is the same
-	// as intra, except that trees with one leaf keep z_task, whatever the
-	// singleton rule.
+	// TreeGRPOSeq is z_tree(z_task(R)), an option of the authors' code that
+	// their scripts do not use. It is the same as intra, except that trees with
+	// one leaf keep z_task, whatever the singleton rule.
 	TreeGRPOSeq TreeGRPOForm = "seq"
 	// TreeGRPOIntra is z_tree(R).
 	TreeGRPOIntra TreeGRPOForm = "intra"

@@ -21,7 +21,8 @@ type FoldRules struct {
 	// Unfolded is added to the reward of a task turn if its prompt is longer than
 	// UnfoldedTokens, the rollout goes on and the context is not folded. Default −1. The
 	// paper uses −1 too, because there the model decides when to fold. Use 0 if a
-	// trigger decides.
+	// trigger decides. The authors also punish the earlier turns of a main thread that has
+	// grown too long, as examples/methods/fold_grpo.py does.
 	Unfolded float64 `yaml:"unfolded" json:"unfolded"`
 	// UnfoldedTokens is the prompt length, in tokens, above which `unfolded` applies.
 	// The paper uses half of the context length. Default 0: `unfolded` never applies.
