@@ -72,7 +72,6 @@ LEFT_TO_HELP = {
     "PromptTokens.fires",
     "Segments.max_tokens",
     "Segments.branch_points",
-    "Summarize.compact",
     "AsyncJob.batch",
     "AsyncJob.paused",
     "FocusTrainer.train",

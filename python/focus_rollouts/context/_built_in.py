@@ -152,7 +152,7 @@ class Summarize(BuiltIn):
         self.no_step = no_step
 
     def compact(self, c: Compaction, /) -> Coroutine[Any, Any, CompactionResult]:
-        """Folds `c.messages`, whatever the trigger says. Await it. The notes are trained, also if you drop the result.
+        """Folds the messages of `c`, whatever the trigger says. Await it. The notes are always trained.
 
         The result is a `CompactionResult`. If there is nothing to fold, it has the same messages and no `turns`.
         Unusable notes raise `IncompleteCompactionError`.
