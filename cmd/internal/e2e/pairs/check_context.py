@@ -108,7 +108,10 @@ def check_background(found: Findings, rollout: Rollout, after: Reply) -> None:
     results = [reply.observation for reply in earlier[since:] if reply.turns and reply.observation]
     request, prompt = (tokens.without_special(turn.prompt) for turn in (after.fold[0], after.turns[0]))
     # A record that does not fit is shortened.
-    if "characters are left out" not in request:
+    if "mask_observations" in rollout.managers:  # check_masks knows which results stay
+        # Masking follows each reply, and a new cut would keep only the last one.
+        found.met["summaries that outlast masking"] += after.turns[0].prompt.count(tokens.REPLY) > 1
+    elif "characters are left out" not in request:
         found.equal("neither summarised nor kept", [r for r in results if r not in request + prompt], [])
     # Without the key, keep_recent_tokens leaves only the last result.
     found.met["replies beside a summary"] += len(results) > 1 and results[-2] in prompt

@@ -32,7 +32,7 @@ def check_record(found: Findings, run: Run, record: list[Sampled]) -> None:
     distinct = {answer for answer in record if not answer.review}  # a resumed run can ask the same again
     found.need("one sample in two turns", not stored - Counter(h for answer in distinct for h in answer.hashes))
     # The notes between given turns have no row. Nor have those that were asked for in the background, and not used.
-    if run.job.features["start"] != "no" or run.job.features["background"] == "yes":
+    if run.job.features["start"] != "no" or run.job.features["background"] != "no":
         distinct = {answer for answer in distinct if not answer.fold}
     if run.job.features["mode"] != "train" and run.job.features["search"] != "beam":  # these leave rollouts unfinished
         found.equal("reply in no row", [answer.text for answer in distinct if answer.hashes[0] not in stored], [])

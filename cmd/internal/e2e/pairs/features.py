@@ -21,8 +21,10 @@ VALUES = {
     ],
     "segments": ["no", "steps", "tokens", "stop"],
     "in_place": ["no", "yes", "guided"],
-    # The key background_tokens of prefix_summary.
-    "background": ["no", "yes"],
+    # The key background_tokens of prefix_summary. With masked, mask_observations comes before it.
+    "background": ["no", "yes", "masked"],
+    # A subclass in Python stands for summarize or context_tools, and sets the limit of a reply.
+    "subclass": ["no", "yes"],
     "no_step": ["no", "yes"],
     "workspace": ["no", "yes"],
     "search": [
@@ -101,6 +103,7 @@ REFUSED = {
     *between("credit=critic", "search=" + ",".join(VALUES["search"][1:])),
     *between("value=python", "pictures=yes"),
 }
+BACKGROUND = "background=yes,masked"
 # In these pairs one value would do nothing. Without them, it meets the other features in jobs where it acts.
 IDLE = {
     *between(
@@ -109,7 +112,8 @@ IDLE = {
     *between("segments=steps", "env=tools"),
     *between("in_place=yes,guided", "context=append_only,keep_recent,context_tools,mask_observations,python"),
     *between("in_place=guided", "context=prefix_summary"),
-    *between("background=yes", "context=append_only,summarize,keep_recent,context_tools,mask_observations,list,python"),
+    *between(BACKGROUND, "context=append_only,summarize,keep_recent,context_tools,mask_observations,list,python"),
+    *between("subclass=yes", "context=append_only,prefix_summary,keep_recent,mask_observations,python"),
     *between("no_step=yes", "context=append_only,context_tools,mask_observations"),
     *between("workspace=yes", "context=append_only,prefix_summary,keep_recent,context_tools,mask_observations,python"),
     # Without segments it never acts inside a reply. A job that the stage repeats has this pair.
@@ -127,12 +131,15 @@ IDLE = {
     # These follow from the pairs above.
     *between("in_place=yes,guided", "env=program,agents"),
     *between("no_step=yes", "env=program,agents"),
-    *between("background=yes", "env=program,agents"),
-    *between("background=yes", "segments=steps"),
-    *between("background=yes", "workspace=yes"),
-    *between("background=yes", "in_place=guided"),
+    *between("subclass=yes", "env=program,agents"),
+    *between("subclass=yes", "segments=steps"),
+    *between("subclass=yes", BACKGROUND),
+    *between(BACKGROUND, "env=program,agents"),
+    *between(BACKGROUND, "segments=steps"),
+    *between(BACKGROUND, "workspace=yes"),
+    *between(BACKGROUND, "in_place=guided"),
     # focus refuses this pair only beside prefix_summary, and each pair of REFUSED is played with no manager.
-    *between("background=yes", "in_place=yes"),
+    *between(BACKGROUND, "in_place=yes"),
     *between("in_place=yes,guided", "segments=steps"),
     *between("no_step=yes", "segments=steps"),
     *between("workspace=yes", "segments=steps"),

@@ -287,9 +287,9 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
         keys["python"]["workers"] = 2
         section = sources["a"]["env"]
         sources["a"]["env"] = (section if isinstance(section, dict) else {"path": section}) | {"split_groups": True}
-    keys["context"] = managers.section(contexts["b"])
+    keys["context"] = managers.section(f, contexts["b"])
     if f["mix"] == "own_context":
-        sources["a"]["context"] = managers.section(chosen)
+        sources["a"]["context"] = managers.section(f, chosen)
     if f["search"] == "python":
         keys["search"] = {**keys["search"], "args": branch_hint(f)}
     if f["rows"] == "column":
@@ -315,6 +315,11 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
         keys["mix"] = [{"name": name, **source} for name, source in sources.items()]
     else:
         keys.update(sources["a"])
+    if f["subclass"] == "yes" and f["mix"] == "no" and "summarize" in chosen:
+        # The oracle expects the source's limit, which now only the manager sets.
+        limit = keys["agent"]["max_tokens"]
+        keys["context"] = managers.section(f, chosen, limit)
+        keys["agent"] = keys["agent"] | {"max_tokens": 2 * limit}
 
     shutil.copytree(
         Path(__file__).parent / "user", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__")

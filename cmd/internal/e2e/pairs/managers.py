@@ -11,6 +11,8 @@ SEGMENT_TOKENS = 13
 SEGMENT_STOPS = ["\n\n", "l_ca", "/m>"]
 NOTES_TOKENS = 120
 BACKGROUND_TOKENS = 200
+# The classes of user/extended.py, by the kind from which each derives.
+SUBCLASSES = {"summarize": "Notes", "context_tools": "Tools"}
 
 
 def tool_tokens(f: Features) -> int:
@@ -37,7 +39,7 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
     notes = {"max_reply_tokens": NOTES_TOKENS, "in_place": f["in_place"] == "yes", **step}
     if f["in_place"] == "guided":
         notes["guided"] = True
-    if f["background"] == "yes":
+    if f["background"] != "no":
         notes["background_tokens"] = BACKGROUND_TOKENS
     # Masking makes room at first, and later it does not.
     early = {"kind": "prompt_tokens", "max": most - (50 if f["env"] == "tools" else 100)}
@@ -74,6 +76,10 @@ def compacting(f: Features, window: int, seed: int) -> Managers:
             "python": {"path": "manager.py", "name": "WithTool" if seed % 2 else "Manager", "args": args, **step}
         },
     }
+    if f["background"] == "masked" and f["context"] == "prefix_summary":
+        # A masked conversation grows slowly, so its summary is due earlier.
+        summary = choices["prefix_summary"]["prefix_summary"] | {"reserve_tokens": window - most + 90}
+        return {"mask_observations": {"trigger": {"kind": "turns"}, "keep": 1, "batch": 1}, "prefix_summary": summary}
     if f["context"] == "python" and seed % 4 > 1:
         return with_hooks(f, choices["python"]["python"])
     return choices[f["context"]]
@@ -116,7 +122,11 @@ def offer_tools(managers: Managers) -> bool:
     )
 
 
-def section(managers: Managers) -> Json | list[Json]:
-    """Returns the value of the key `context`."""
+def section(f: Features, managers: Managers, reply_tokens: int | None = None) -> Json | list[Json]:
+    """Returns the value of the key `context`. A subclass of Summarize gets `reply_tokens` as its `max_tokens`."""
     sections = [{"kind": kind, **keys} for kind, keys in managers.items()]
+    for at, (kind, keys) in enumerate(managers.items()):
+        if f["subclass"] == "yes" and kind in SUBCLASSES:
+            args = keys | {"reply_tokens": reply_tokens} if kind == "summarize" else keys
+            sections[at] = {"kind": "python", "path": "extended.py", "name": SUBCLASSES[kind], "args": args}
     return sections[0] if len(sections) == 1 else sections

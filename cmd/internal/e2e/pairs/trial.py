@@ -159,7 +159,7 @@ class Trial(ExitStack):
 
     def needed(self, answers: list[Sampled]) -> list[str]:
         """Leaves out the summaries that no row has. Such a request was cancelled, so the log lacks its reply."""
-        if self.features["background"] == "yes":
+        if self.features["background"] != "no":
             stored = {h for turn in Run(self.job, read_rows(Path("run"))).turns for h in turn.hashes}
             answers = [answer for answer in answers if not answer.fold or answer.hashes[0] in stored]
         return [answer.text for answer in answers]
