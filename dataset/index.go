@@ -94,6 +94,9 @@ type Entry struct {
 	Scored  bool
 	success bool
 	Reward  float64
+	// ForStopped is what the rollout adds to a sum of rewards for the paths that a lot has stopped in its place. It is
+	// [Info].EstimatedReward minus Reward.
+	ForStopped float64
 	// AgentsScored says that its agents have rewards of their own, which its rows have.
 	AgentsScored bool
 	// Credited says that there is an advantage. Advantage is that of the last turn.

@@ -124,8 +124,11 @@ func (b *indexer) begin(batch int, s *Sample) {
 	if reward := s.RolloutReward(); reward != nil {
 		e.Scored, e.Reward = true, *reward
 	}
+	if estimated := s.Info.EstimatedReward; estimated != nil {
+		e.ForStopped = *estimated - e.Reward
+	}
 	if t := &b.Trees[e.Tree]; e.measures() {
-		t.Scored, t.Reward = t.Scored+1, t.Reward+e.Reward
+		t.Scored, t.Reward = t.Scored+1, t.Reward+e.Reward+e.ForStopped
 	}
 	if len(s.Branch) > 0 {
 		e.Node = s.Branch[len(s.Branch)-1]

@@ -68,6 +68,9 @@ type Info struct {
 	ZeroSpread bool `json:"zero_spread,omitempty"`
 	// Estimate is what a value model in Python has said of the finished rollout.
 	Estimate *float64 `json:"estimate,omitempty"`
+	// EstimatedReward takes the place of the reward in a mean, if the rollout has met a lot of its search. What it has
+	// earned after a lot is divided by the chance of that lot.
+	EstimatedReward *float64 `json:"estimated_reward,omitempty"`
 	// CreditState is the JSON of what the search and a credit in Python keep for the task after this group. Only its
 	// first row has it.
 	CreditState string `json:"credit_state,omitempty"`

@@ -148,6 +148,7 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	s.Info.Task, s.Info.Branch, s.Info.ZeroSpread, s.Info.RewoundTo = r.task, st.Branch, r.ZeroSpread, r.kept
 	s.Info.Hinted = r.end.State.Hint != nil
 	s.Info.Estimate = r.end.Estimate
+	s.Info.EstimatedReward = r.end.EstimatedReward
 	if r.end.Probe {
 		s.Kind = KindProbe
 	}

@@ -64,7 +64,7 @@ func (l *SourceLine) add(e *Entry) {
 		l.Scored++
 		l.Positive += oneIf(e.Positive())
 		l.Successes += oneIf(e.Success())
-		l.MeanReward += e.Reward
+		l.MeanReward += e.Reward + e.ForStopped
 	}
 }
 

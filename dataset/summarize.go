@@ -106,7 +106,7 @@ func (s *summarizer) addRollout(p *Part, e *Entry) {
 		out.Scored++
 		out.Positive += oneIf(e.Positive())
 		out.Successes += oneIf(e.Success())
-		s.rewards += e.Reward
+		s.rewards += e.Reward + e.ForStopped
 	}
 	if e.ID == "" && len(s.query.terms) == 0 || !s.query.Match(p, e) {
 		return

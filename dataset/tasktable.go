@@ -57,7 +57,7 @@ func Tasks(parts []*Part, q Query) []TaskLine {
 			if l.Mean == nil {
 				l.Mean = new(float64)
 			}
-			*l.Mean += e.Reward
+			*l.Mean += e.Reward + e.ForStopped
 			if e.Positive() {
 				l.Positive++
 			}

@@ -66,6 +66,8 @@ type Checkpoint struct {
 	Attempt int
 	// Estimate is what the value model has said of the finished rollout, or nil.
 	Estimate *float64
+	// EstimatedReward is [Info].EstimatedReward.
+	EstimatedReward *float64 `json:",omitempty"`
 	// Probe marks a rollout that only estimates a value.
 	Probe bool
 	// LeftOut says why the rollout is not trained, such as InvalidPruned,

@@ -273,7 +273,7 @@ func TestEveryStopReasonHasASentence(t *testing.T) {
 	for r, s := range StopReasons() {
 		require.NotEmpty(t, s, r)
 	}
-	require.Len(t, StopReasons(), 14)
+	require.Len(t, StopReasons(), 15)
 }
 
 func TestSeedsDiffer(t *testing.T) {

@@ -236,6 +236,10 @@ func (s State) Scores() Scores {
 	if s.Judged() {
 		out.Outcome, out.Step = WeightedSum(s.Parts), nil
 	}
+	// A stopped rollout needs a reward, or trainers would drop it, and never learn from the mistake that it has made.
+	if s.Stop == StopLot {
+		out.Outcome = new(0.0)
+	}
 	// After a typing error in `step`, a reward would punish the reply that happened to reach it.
 	if end := s.BrokenEnd(); end != nil {
 		out.Outcome, out.Step = nil, nil

@@ -16,6 +16,7 @@ const (
 	StopPictureToken  StopReason = "picture_token"
 	StopTimeLimit     StopReason = "time_limit"
 	StopProgramFailed StopReason = "program_failed"
+	StopLot           StopReason = "lot"
 	StopCancelled     StopReason = "cancelled"
 	StopFailed        StopReason = "failed"
 )
@@ -33,6 +34,7 @@ var stopSentences = map[StopReason]string{
 	StopPictureToken:  "The policy sampled a token that only a picture may have. The rollout is scored, but not trained.",
 	StopTimeLimit:     "The policy's actions took longer than the time limit.",
 	StopProgramFailed: "The agent program ended with an error after at least one turn.",
+	StopLot:           "The search has stopped the rollout by lot. It keeps the rewards of its turns, and its outcome counts as 0.",
 	StopCancelled:     "The job was stopped before the rollout ended.",
 	StopFailed:        "The infrastructure failed; the rollout has no reward.",
 }

@@ -24,6 +24,8 @@ type Pick struct {
 	// Apart says that the rollout is compared only with the others that begin so at this node. The turns
 	// before it are only its context.
 	Apart bool
+	// Chance is the chance that the expansion is played; see [Fork]. 0 means always. Only [Rounds] checks it.
+	Chance float64 `json:",omitempty"`
 	// Note says for people why this is chosen. It is recorded with the node.
 	Note string
 	// Hint is given to the new branch. It can be nil. [Search.Apply] refuses one with other messages than texts of the
@@ -45,6 +47,8 @@ type Expansion struct {
 	Sampling Sampling
 	// Reserved is the most that it may cost.
 	Reserved Cost
+	// Stopped says that the lot of [Pick].Chance has ended the rollout. Play nothing, and apply [Expansion.Stop].
+	Stopped bool `json:",omitempty"`
 }
 
 // Checkpoint is a state that an expansion reached.

@@ -65,6 +65,11 @@ type Fork struct {
 	// Apart compares the new branches of a node only with each other. Set it if you choose a node by what was sampled
 	// after it.
 	Apart bool
+	// Chance lets each branch go on only with this chance, from 0.001 to 1. A lot stops the others: their path has one
+	// node that is [FuncNode.Stopped]. Their turns so far are trained as if they earned nothing more, and a survivor
+	// counts 1/Chance times. So the gradient stays true, and costs less if such paths seldom earn more. It cannot be
+	// used at the root, or with Probe, Apart, Begin or Say. Default 0: every branch goes on.
+	Chance float64
 	// Begin is a text with which the next reply begins. Inside an unfinished reply, it is the text with which that
 	// reply goes on. It is not trained.
 	Begin string
@@ -117,7 +122,7 @@ func (t *FuncTree) Expand(forks ...Fork) ([]Path, error) {
 func (t *FuncTree) callsOf(forks []Fork) (calls []forkCall, err error) {
 	for _, f := range forks {
 		given := &rollout.Hint{Begin: f.Begin, Say: slices.Clone(f.Say)}
-		c := forkCall{how: Pick{Decisions: f.Steps, Probe: f.Probe, Apart: f.Apart, Hint: given}}
+		c := forkCall{how: Pick{Decisions: f.Steps, Probe: f.Probe, Apart: f.Apart, Chance: f.Chance, Hint: given}}
 		for _, n := range f.From {
 			switch {
 			case n == nil:

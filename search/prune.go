@@ -17,7 +17,8 @@ func (t *Tree) pruneCopies() {
 	kept := map[NodeID]bool{}
 	for n := range t.Leaves() {
 		trained := n.State.Done() && n.Failure == nil && !n.Pruned && !n.Probe() && !n.BeginsApart() && n.Expansion.Hint == nil
-		if !trained || n.Parent == Root || n.State.Len() > t.Node(n.Parent).State.Len() {
+		// Each stopped branch has its own lot, and so its own share in the value of its node.
+		if !trained || n.Chance() != 0 || n.Parent == Root || n.State.Len() > t.Node(n.Parent).State.Len() {
 			continue
 		}
 		n.Pruned = kept[n.Parent]

@@ -33,8 +33,8 @@ type Rounds struct {
 // NewRounds returns the selector for one tree. Return it from [Allocator].Open.
 func NewRounds(v *View) *Rounds { return &Rounds{view: v} }
 
-// Add puts one expansion from each node into the next round. It uses Decisions, Probe, Apart and Hint of how. An
-// error says what is wrong with these arguments.
+// Add puts one expansion from each node into the next round. It uses Decisions, Probe, Apart, Chance and Hint of
+// how. An error says what is wrong with these arguments.
 func (r *Rounds) Add(from []NodeID, how Pick) error {
 	pick, err := checkedPick(how)
 	if err != nil {
@@ -44,6 +44,9 @@ func (r *Rounds) Add(from []NodeID, how Pick) error {
 	for _, id := range from {
 		if id < 0 || int(id) >= tree.Len() || !tree.Node(id).Branchable {
 			return fmt.Errorf("the player cannot go on from node %d", id)
+		}
+		if pick.Chance != 0 && id == Root {
+			return errors.New("`chance` stops a path that has begun, and the root has no turn yet: expand it fewer times instead")
 		}
 		if pick.Hint != nil && len(pick.Hint.Say) > 0 && isInReply(&tree.Node(id).State) {
 			return errors.New("`say` needs a node between two replies, and this one has an open reply: use `begin` there")
@@ -65,8 +68,14 @@ func checkedPick(how Pick) (Pick, error) {
 	if how.Probe && (how.Decisions > 0 || how.Apart) {
 		return Pick{}, errors.New("an untrained rollout runs to the end, and gives its node a value: a probe (train=False) takes neither `steps` nor `apart`")
 	}
+	if err := checkChance(how); err != nil {
+		return Pick{}, err
+	}
 	// A probe keeps no checkpoints, because no branch starts from within it.
 	pick := Pick{Decisions: how.Decisions, Keep: !how.Probe, Probe: how.Probe, Apart: how.Apart}
+	if how.Chance < 1 {
+		pick.Chance = how.Chance
+	}
 	if isEmpty(how.Hint) {
 		return pick, nil
 	}

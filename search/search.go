@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"focus/internal/embedded"
+	"focus/rollout"
 )
 
 // Config is what a search needs besides its strategy.
@@ -14,6 +15,8 @@ type Config struct {
 	// Bound returns the most that an expansion from a node may cost. Nil
 	// reserves one leaf for each.
 	Bound func(from *Node, p Pick) Cost
+	// SparesAll lets every path survive its lot, for a dry run that measures the size of the tree.
+	SparesAll bool
 }
 
 // Search builds one tree. It is not safe for concurrent use.
@@ -105,6 +108,9 @@ func (s *Search) check(r Result) error {
 	}
 	if len(r.Path) == 0 {
 		return fmt.Errorf("tree %s: the result of ticket %d has no checkpoint", s.tree.ID, r.Ticket)
+	}
+	if s.asked[r.Ticket].Stopped && r.End().State.Stop != rollout.StopLot {
+		return fmt.Errorf("tree %s: ticket %d was played, but a lot has stopped it: apply Expansion.Stop", s.tree.ID, r.Ticket)
 	}
 	if h := s.asked[r.Ticket].Hint; h != nil {
 		if err := checkSaid(h.Say); err != nil {
@@ -258,7 +264,7 @@ func (s *Search) issue(p Pass, pick Pick, cost Cost) {
 	}
 	s.asked = append(s.asked, Expansion{
 		Pick: pick, Ticket: ticket, Branch: strconv.Itoa(ticket), Pass: s.pass, Allocator: p.Allocator.Name(),
-		Sampling: sampling, Reserved: cost,
+		Sampling: sampling, Reserved: cost, Stopped: s.drawLot(pick, ticket),
 	})
 	s.out = append(s.out, true)
 	s.flying++

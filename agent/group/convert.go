@@ -3,8 +3,11 @@ package group
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"focus/dataset"
+	"focus/internal/blame"
 	"focus/internal/hint"
 	"focus/internal/returns"
 	"focus/internal/runseed"
@@ -36,6 +39,9 @@ type Converter struct {
 	// UnscoredKeepLoss keeps the loss mask on the turns that only a branch without a reward has, as runs of earlier
 	// releases do. By default these turns are masked.
 	UnscoredKeepLoss bool
+	// FailedLeaveWeight gives the weight of a failed branch to its siblings, as runs of earlier releases do. By default
+	// the branch takes its share with it.
+	FailedLeaveWeight bool
 }
 
 // Convert computes the advantages of a searched tree, and returns the input of [dataset.Build]. The caller sets its
@@ -53,6 +59,7 @@ func (c Converter) Convert(t *search.Tree) (dataset.Tree, error) {
 		return dataset.Tree{}, fmt.Errorf("credit: %w", err)
 	}
 	seed := runseed.Seed(c.Seed)
+	hasLots := slices.ContainsFunc(numbers.Nodes, func(n credit.Node) bool { return n.Chance != 0 })
 	out := dataset.Tree{ID: t.ID, Group: seed.Group(t.Task), Task: t.Task, OutcomeAdaptive: t.OutcomeAdaptive(), ZeroSpread: credits.ZeroSpread}
 	for n := range t.Nodes() {
 		at := dataset.Checkpoint{
@@ -63,6 +70,9 @@ func (c Converter) Convert(t *search.Tree) (dataset.Tree, error) {
 		}
 		if n.Parent == n.Expansion.From {
 			at.Note = n.Expansion.Note
+		}
+		if hasLots {
+			at.EstimatedReward = c.estimatedReward(t, n)
 		}
 		at.Advantages, at.Weight = credits.Turns(int(n.ID))
 		at.Weights = c.turnWeights(t, n, credits)
@@ -143,6 +153,8 @@ func (c Converter) numbersOf(t *search.Tree) (credit.Tree, error) {
 // turns of the edge that leads to the node.
 func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 	out := credit.Node{Parent: int(n.Parent), Subtree: int(n.TreeOf()), Probe: n.Probe(), Apart: n.BeginsApart(), Turns: len(turns)}
+	out.Chance = n.Chance()
+	out.Stopped = n.Expansion.Stopped
 	for _, turn := range turns {
 		if turn.Unused() == "" {
 			out.Tokens += turn.Context.Len() - turn.PrefixLen
@@ -160,11 +172,21 @@ func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 		out.Truncated = n.State.Truncated || n.State.Reason().Truncated()
 		c.setReward(&out, n.State)
 	}
+	if n.Failure != nil && !isNoSample(n.Failure) {
+		out.Failed = !c.FailedLeaveWeight
+	}
 	return out
+}
+
+// isNoSample reports whether a branch has failed because it could not return to its fork. That never happens to a rollout
+// that ends before the fork. So its siblings must get its weight, or long rollouts would count less.
+func isNoSample(f *rollout.Failure) bool {
+	return f.Cause == blame.CauseReplayDiffers || strings.HasPrefix(f.Cause, blame.NotReproduced)
 }
 
 func (c Converter) setReward(leaf *credit.Node, end rollout.State) {
 	leaf.Reward = c.shares().Outcome(end)
+	leaf.Failed = leaf.Reward == nil && !c.FailedLeaveWeight
 	// The filter for zero-variance groups gets the reward without penalties, so that a penalty does not count as a
 	// difference between rewards.
 	if reward, scored := end.Reward(); scored {

@@ -107,6 +107,9 @@ func release(path []search.Checkpoint) {
 
 // expand plays one expansion, and asks for the values of its checkpoints.
 func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Node, x search.Expansion) expansionOutcome {
+	if x.Stopped {
+		return expansionOutcome{Result: search.Result{Ticket: x.Ticket, Attempt: 1, Path: []search.Checkpoint{x.Stop(from.State)}}}
+	}
 	watch := pausetime.Start(p.pausedTime)
 	request := agent.Expansion{Task: task, Branch: x.Branch, Decisions: x.Decisions, Keep: x.Keep, Sampling: x.Sampling.Params, Hint: x.Hint}
 	if x.From != search.Root {

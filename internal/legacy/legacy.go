@@ -161,4 +161,6 @@ type Behaviors struct {
 	NotesRequestCutEvenly bool `json:"notes_request_cut_evenly,omitempty"`
 	// MaskingEndsPlan plans a summary in the background again after each masking.
 	MaskingEndsPlan bool `json:"masking_ends_plan,omitempty"`
+	// FailedLeaveWeight gives the weight of a failed branch to its siblings.
+	FailedLeaveWeight bool `json:"failed_leave_weight,omitempty"`
 }

@@ -47,6 +47,8 @@ class Node:
     """Says that the rollout has ended here."""
     failed: bool
     """Says that it has ended without a reward, as when its environment broke."""
+    stopped: bool
+    """Says that the lot of `chance` has ended it. It then has only the rewards of its turns so far."""
     reward: float | None
     """The reward of the rollout, or None before its end. If it has failed, this is a NaN with which nothing can be computed."""
     value: float | None
@@ -87,6 +89,7 @@ class Tree(ABC):
         *,
         begin: str = "",
         say: Sequence[dict[str, Any]] = (),
+        chance: float = 1.0,
     ) -> Coroutine[Any, Any, list[list[Node]]]:
         """Lets the policy go on once from each node, and returns a path for each: the list of its new nodes. Await it.
 
@@ -98,6 +101,7 @@ class Tree(ABC):
         apart: With True, the new branches of a node are compared only with each other.
         begin: A text with which the next reply begins, or the open one goes on. It is not trained.
         say: Messages that come before the next reply. They are not trained. Only branches with the same `begin` and `say` are compared.
+        chance: Each branch goes on only with this chance, from 0.001 to 1. A lot stops the others, whose path has one node that is `stopped`. A survivor counts 1/chance times, so the gradient stays true.
         """
 
     def ask(

@@ -45,6 +45,7 @@ func comparisons(tree Tree, all *compressed) ([]comparison, error) {
 		own := Tree{Task: tree.Task, Nodes: slices.Clone(tree.Nodes)}
 		for i := range own.Nodes {
 			own.Nodes[i].Reward = nil
+			own.Nodes[i].Failed = own.Nodes[i].Failed && tree.Nodes[i].Reward == nil && tree.startOf(i) == start
 		}
 		for _, leaf := range leaves[start] {
 			own.Nodes[leaf].Reward = tree.Nodes[leaf].Reward
@@ -81,8 +82,11 @@ func (c comparison) own(r row) row {
 // A rollout that answers before its fork gets no branches. If the weight counted rollouts, going on would make the
 // whole tree count more. After a bad start that is a punishment, also if going on raises the reward.
 func (c comparison) weight(rows []row, planned int) int {
-	if planned == 0 || len(rows) == 0 {
-		return len(rows)
+	if len(rows) == 0 {
+		return 0
+	}
+	if planned == 0 {
+		return len(rows) + len(c.failed)
 	}
 	if planned != FirstRollouts && c.start == NoParent {
 		return planned
@@ -90,6 +94,13 @@ func (c comparison) weight(rows []row, planned int) int {
 	first := map[int]bool{}
 	for _, r := range rows {
 		first[r.branch[0]] = true
+	}
+	// A failed rollout counts too, because [compressed.omegas] has set its share aside.
+	for _, node := range c.failed {
+		for c.nodes[node].Parent != c.start && c.nodes[node].Parent != c.root {
+			node = c.nodes[node].Parent
+		}
+		first[node] = true
 	}
 	return len(first)
 }

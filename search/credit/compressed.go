@@ -14,6 +14,12 @@ type edge struct {
 	// leaves and trained count the leaves at or below the edge. Probes are
 	// leaves but not trained.
 	leaves, trained int
+	// width is the number of children that share the weight of the run's last node; see [compressed.widths].
+	// split is the product of the widths from the parent to that node, by which the weight is divided on the way.
+	width int
+	split float64
+	// kept is the part of the weight at the end of the run that reaches trained leaves. Failed ones take the rest.
+	kept float64
 }
 
 func (e *edge) isLeaf() bool { return len(e.children) == 0 }
@@ -27,6 +33,8 @@ type compressed struct {
 	edges []edge
 	// leaves has the edges with a reward, in the order of their nodes.
 	leaves []int
+	// failed has the nodes of the leaves that take a share of the weight with them.
+	failed []int
 }
 
 // compress removes masked leaves and the nodes above them that have no other
@@ -45,6 +53,12 @@ func compress(tree Tree) (*compressed, error) {
 		}
 	}
 	t.count(ends)
+	for i := range tree.Nodes {
+		if tree.Nodes[i].hasFailed() {
+			t.failed = append(t.failed, i)
+		}
+	}
+	t.divide()
 	return t, nil
 }
 

@@ -61,6 +61,8 @@ type Credit struct {
 	masked map[pathNode]bool
 	// byTurn says that the method has a [TurnFunc].
 	byTurn bool
+	// lots is nil if no node has a Chance.
+	lots *lots
 }
 
 // NodeCredit is the credit of the edge that leads to a node.
@@ -89,7 +91,7 @@ type row struct {
 	branch     []int
 	advantages []float64
 	// omega is ω_ℓ. The sum over all rows is 1, or less if rollouts were
-	// dropped.
+	// dropped or have failed.
 	omega float64
 }
 
@@ -134,11 +136,20 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 		return nil, err
 	}
 	masked := e.Options.overlong(cut)
+	var drawn *lots
+	if tree.hasLots() {
+		if !e.allowsLots() {
+			return nil, fmt.Errorf("estimator %s: %w", e.ID(), errLots)
+		}
+		drawn = cut.estimateReturns()
+		// Only equal estimates teach nothing. A group of winners has a gradient if one of them has survived a lot.
+		e.Options.DropBy = DropByReturn
+	}
 	t, err := compress(cut)
 	if err != nil {
 		return nil, err
 	}
-	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), masked: map[pathNode]bool{}, byTurn: isByTurn(e.Method)}
+	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), masked: map[pathNode]bool{}, byTurn: isByTurn(e.Method), lots: drawn}
 	all, err := comparisons(cut, t)
 	if err != nil {
 		return nil, err
@@ -158,6 +169,9 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 		c.settleSpread(e.Options)
 	}
 	c.join()
+	if drawn != nil {
+		drawn.weighSurvivors(c.parts)
+	}
 	if c.byTurn {
 		c.noteShares()
 	}
@@ -184,12 +198,20 @@ func (e Estimator) compare(c *Credit, all []comparison) error {
 		}
 		maps.Copy(c.masked, got.masked)
 		c.skipMasked(t, got.masked)
+		if c.lots != nil {
+			c.lots.takeOutFailed(t.compressed, got.rows, e)
+		}
 		rows := t.rows(got.rows, t.omegas(e.Options.Weighting))
 		for i, r := range rows {
 			rows[i] = t.own(r)
 		}
 		weight := t.weight(rows, c.tree.Planned)
 		c.weight += weight
+		if c.lots != nil {
+			for i, r := range rows {
+				rows[i] = c.lots.trainedPart(t.compressed, r)
+			}
+		}
 		c.rows = append(c.rows, rows...)
 		weights = append(weights, slices.Repeat([]int{weight}, len(rows))...)
 	}

@@ -45,7 +45,8 @@
 // # Invariants
 //
 //  1. A rollout without a reward gets no advantage and changes no baseline, as
-//     if it were not in the tree.
+//     if it were not in the tree. But with [Node.Failed], it takes its share of the
+//     weight with it, and its fork then counts that much less in the value above.
 //  2. If all rewards are equal and no edge has a reward, every advantage is
 //     exactly zero. The exceptions are a discount, the option singleton raw,
 //     a named mistake, and a TurnFunc.
@@ -55,9 +56,9 @@
 //     are always explicit, because published implementations differ in all
 //     four.
 //  5. Rollouts with the weights ω_ℓ and edges with the weights ω_e give the
-//     same gradient. Σ_ℓ ω_ℓ = 1 and ω_e = Σ_{ℓ∈e} ω_ℓ.
+//     same gradient. Σ_ℓ ω_ℓ = 1 without failures, and ω_e = Σ_{ℓ∈e} ω_ℓ without lots.
 //  6. The ω-mean of tree.td and tree.gae over the children of a node is zero
-//     if all of them are trained. So is the sum of chain.* over a task. This
+//     if all of them are trained and none has failed. So is the sum of chain.* over a task. This
 //     does not hold for tree.pairs, tree.subgroup and tree.shrunk.
 //  7. No advantage is NaN or infinite. Estimate returns an error instead.
 //  8. The rollouts that begin with [Node.Apart] at one node get the advantages and
@@ -65,6 +66,8 @@
 //     Only the filter for groups without spread looks at the whole tree.
 //  9. With a [Tree.Planned] other than 0, no fork below an edge changes its weight by child-mean.
 //     Rollouts that begin with [Node.Apart] are then weighed by the rule of [FirstRollouts].
+//  10. The mean of weight × advantage over the lots of [Node.Chance] is that of the tree without
+//     lots. A method for which this would not hold returns an error.
 //
 // Package dataset writes the advantage of a turn to each of its tokens.
 //

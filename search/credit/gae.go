@@ -25,14 +25,16 @@ func (m GAE) Validate() error {
 }
 
 func (m GAE) apply(t *compressed, o Options) applied {
-	deltas := t.deltas(t.values(o), o)
+	values := t.values(o)
+	// The later edges take the differences whose ω-mean is zero, also if a branch has failed.
+	own, later := t.fairDeltas(values, o), t.deltas(values, o)
 	rows := make([][]float64, len(t.leaves))
 	a := make([]float64, len(t.edges))
 	for i, l := range t.leaves {
 		ahead := 0.0
 		for at := l; at != 0; at = t.edges[at].parent {
-			ahead = deltas[at] + o.Gamma*m.Lambda*ahead
-			a[at] = ahead
+			a[at] = own[at] + o.Gamma*m.Lambda*ahead
+			ahead = later[at] + o.Gamma*m.Lambda*ahead
 		}
 		rows[i] = t.expand(l, func(k int) float64 { return a[k] })
 	}

@@ -40,7 +40,7 @@ func (m TD) Validate() error {
 
 func (m TD) apply(t *compressed, o Options) applied {
 	v := t.values(o)
-	a := t.deltas(v, o)
+	a := t.fairDeltas(v, o)
 	for p := range t.edges {
 		scale := m.scale(t, p, v, o)
 		for _, c := range t.edges[p].children {

@@ -23,6 +23,13 @@ type Node struct {
 	// Probe marks a rollout that only estimates values. It counts in every value
 	// and baseline, but is not trained.
 	Probe bool
+	// Failed marks a leaf that was to be trained, but has no Reward. Its share of the weight then goes to no other
+	// rollout. Any other leaf without a Reward is as if it were not in the tree.
+	Failed bool `json:",omitempty"`
+	// Chance is the chance with which a lot has let the edge be played, or 0 if there was no lot. Stopped marks the
+	// leaf of a path that its lot has ended. Such a leaf has no turns, and needs a Reward, which counts as 0.
+	Chance  float64 `json:",omitempty"`
+	Stopped bool    `json:",omitempty"`
 	// Truncated marks a rollout that was cut off; see [Options.Overlong].
 	Truncated bool
 	// EdgeReward was earned between the parent and this node. It is not part of
@@ -110,6 +117,12 @@ func (n Node) check(inner bool) error {
 	switch {
 	case n.Turns < 0 || n.Tokens < 0:
 		return fmt.Errorf("%d turns and %d tokens, must be at least 0", n.Turns, n.Tokens)
+	case !(n.Chance >= 0 && n.Chance <= 1):
+		return fmt.Errorf("the chance is %v, must be from 0 to 1", n.Chance)
+	case n.Stopped && (n.Chance == 0 || n.Turns > 0 || inner):
+		return fmt.Errorf("a stopped node must be a leaf with a chance and without turns")
+	case n.Failed && inner:
+		return fmt.Errorf("a node with children has failed, but only leaves can")
 	case n.Shaping != nil && len(n.Shaping) != n.Turns:
 		return fmt.Errorf("shaping for %d turns on an edge with %d", len(n.Shaping), n.Turns)
 	case n.Reward != nil && inner:
@@ -160,6 +173,8 @@ func (t Tree) cut(m Method) (Tree, error) {
 				before.Shaping = n.Shaping[from:at]
 				nodes[i].Shaping = n.Shaping[at:]
 			}
+			before.Chance = nodes[i].Chance
+			nodes[i].Chance = 0
 			nodes[i].Apart = false
 			nodes[i].Hint = ""
 			nodes[i].Parent = len(nodes)

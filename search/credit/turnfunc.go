@@ -101,6 +101,7 @@ func (c *Credit) skipMasked(t comparison, masked map[pathNode]bool) {
 			t.edges[at].trained--
 		}
 	}
+	t.divide()
 }
 
 // leastAdvantage is the smallest advantage that does not count as 0. It is above the rounding error of (R − mean)/(std

@@ -81,11 +81,11 @@ func (t *compressed) values(o Options) []float64 {
 			v[i] = t.edges[i].reward
 			continue
 		}
-		gains, leaves := t.gains(i, v, o.Gamma)
+		gains, weights := t.gains(i, v, o.Gamma)
 		if o.Weighting == ChildMean {
-			leaves = nil
+			weights = t.childWeights(i)
 		}
-		v[i] = mean(gains, leaves)
+		v[i] = mean(gains, weights)
 	}
 	return v
 }
@@ -101,29 +101,18 @@ func (t *compressed) deltas(v []float64, o Options) []float64 {
 	return out
 }
 
-// omegas returns ω for each edge, over the trained leaves: ω_ε = 1 and ω_c =
-// ω(c|p)·ω_p. It is 0 if nothing below is trained.
-func (t *compressed) omegas(w Weighting) []float64 {
-	out := make([]float64, len(t.edges))
-	for i := range t.edges {
-		k := &t.edges[i]
-		if i == 0 && k.trained > 0 {
-			out[i] = 1
+// fairDeltas is deltas, but with a V(p) in which no child counts less for its failed branches. Otherwise a child that
+// forks would be a smaller part of its own baseline than one that ends early.
+func (t *compressed) fairDeltas(v []float64, o Options) []float64 {
+	out := t.deltas(v, o)
+	for p := range t.edges {
+		if o.Weighting != ChildMean || t.childWeights(p) == nil {
+			continue
 		}
-		width := 0
-		for _, c := range k.children {
-			if t.edges[c].trained > 0 {
-				width++
-			}
-		}
-		for _, c := range k.children {
-			switch {
-			case t.edges[c].trained == 0:
-			case w == ChildMean:
-				out[c] = out[i] / float64(width)
-			default:
-				out[c] = out[i] * float64(t.edges[c].trained) / float64(k.trained)
-			}
+		gains, _ := t.gains(p, v, o.Gamma)
+		baseline := mean(gains, nil)
+		for i, c := range t.edges[p].children {
+			out[c] = gains[i] - baseline
 		}
 	}
 	return out

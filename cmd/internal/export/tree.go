@@ -7,6 +7,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/hint"
+	"focus/rollout"
 )
 
 // node is a node of a stored tree.
@@ -125,7 +126,8 @@ func (t tree) add(s *dataset.Sample) bool {
 		return false
 	}
 	end.rows = append(end.rows, s)
-	if s.IsLastRow && s.RolloutReward() != nil && !s.Info.Hinted {
+	// The reward of a stopped rollout says nothing about how it would have ended.
+	if s.IsLastRow && s.RolloutReward() != nil && !s.Info.Hinted && s.StopReason != rollout.StopLot {
 		for _, id := range s.Branch {
 			t[id].scored = append(t[id].scored, end)
 		}

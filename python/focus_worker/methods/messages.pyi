@@ -174,6 +174,7 @@ class ExpandRequest(TypedDict):
     steps: NotRequired[int]
     train: NotRequired[bool]
     apart: NotRequired[bool]
+    chance: NotRequired[float]
     begin: NotRequired[str]
     say: NotRequired[Sequence[HintMessage] | None]
 
@@ -461,6 +462,7 @@ class SearchNode(TypedDict):
     folds: NotRequired[int]
     done: NotRequired[bool]
     failed: NotRequired[bool]
+    stopped: NotRequired[bool]
     reward: NotRequired[float]
     value: NotRequired[float]
 

@@ -145,6 +145,7 @@ READERS: dict[str, Callable[[GivenNode], Any]] = {
     "text": lambda node: node._given.get("text", ""),
     "folds": lambda node: node._given.get("folds", 0),
     "failed": lambda node: "failed" in node._given,
+    "stopped": lambda node: "stopped" in node._given,
 }
 
 
@@ -191,11 +192,15 @@ class GivenTree(Tree):
         *,
         begin: str = "",
         say: Sequence[Message] = (),
+        chance: float = 1.0,
     ) -> Coroutine[Any, Any, list[list[Node]]]:
         starts = self._own(nodes)
         steps = native(steps)
         if isinstance(steps, bool) or not isinstance(steps, numbers.Integral) or not 0 <= steps < 2**31:
             refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 runs to the end")
+        chance = native(chance)
+        if isinstance(chance, bool) or not isinstance(chance, numbers.Real) or not 0 < float(chance) <= 1:
+            refuse(f"t.expand: chance is {chance!r}, and must be a number above 0 and at most 1")
         hint = hint_of(begin, say)
         unfinished = [node.id for node in starts if not node.done]
         if hint and len(unfinished) < len(starts):
@@ -217,6 +222,8 @@ class GivenTree(Tree):
             "apart": flag_argument("t.expand", "apart", apart),
             **hint,
         }
+        if chance != 1:  # without the key, a resumed run of an earlier release finds its calls in its log
+            call["chance"] = float(chance)
         return self._dialogue.request(call, lambda answer: self._paths(starts, answer))
 
     def ask(

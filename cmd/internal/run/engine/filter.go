@@ -49,7 +49,7 @@ func (f *dropFilter) fill(t *search.Tree, numbers credit.Tree) error {
 	found := false
 	lacksValue := false
 	for n := range t.Nodes() {
-		if numbers.Nodes[n.ID].Reward == nil {
+		if numbers.Nodes[n.ID].Reward == nil || n.Expansion.Stopped {
 			continue
 		}
 		reward, _ := n.State.Reward()

@@ -148,11 +148,12 @@ func (e *engine) apply(ctx context.Context, a *openGroup, p workResult) {
 		a.count.Notes(ctx, &end, e.decode, a.tools(end.Task))
 	}
 	a.count.Reached(r.Path)
-	// A cancelled rollout and a branch that has not reproduced its parent say nothing about the infrastructure.
-	if end.Reason() != rollout.StopCancelled && !tally.Dropped(r.Failure) {
+	// A cancelled or stopped rollout and a branch that has not reproduced its parent say nothing about the
+	// infrastructure.
+	if end.Reason() != rollout.StopCancelled && end.Stop != rollout.StopLot && !tally.Dropped(r.Failure) {
 		e.recordResult(a, &a.breaker.Plays, &a.results.Plays, r.Failure)
 	}
-	if r.Failure == nil {
+	if r.Failure == nil && end.Stop != rollout.StopLot {
 		e.successes.Add(1)
 	}
 	if !a.scorer.together() {
@@ -205,6 +206,9 @@ func (e *engine) countReward(a *openGroup, s rollout.State, origin figures.Rollo
 		if a.DropsEnvReward {
 			a.count.UnusedReward(s)
 		}
+	}
+	if s.Stop == rollout.StopLot {
+		return // no reward was called, so it says nothing about whether they work
 	}
 	for _, p := range s.Parts {
 		if p.Failure == nil && p.Value != nil {

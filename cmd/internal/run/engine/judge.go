@@ -94,7 +94,8 @@ func (j *rewardScorer) tree(ctx context.Context, t *search.Tree) {
 func (j *rewardScorer) score(ctx context.Context, why scoringReason, states ...*rollout.State) {
 	states = slices.DeleteFunc(states, func(s *rollout.State) bool {
 		// A rollout whose environment broke is not scored, because a reward would judge the bug and not the model.
-		return !s.Done() || !s.Reason().Scored() || s.BrokenEnd() != nil
+		// A stopped rollout has its parts from [expansionRun.stopped].
+		return !s.Done() || !s.Reason().Scored() || s.BrokenEnd() != nil || s.Stop == rollout.StopLot
 	})
 	if len(states) == 0 || len(j.rewards) == 0 {
 		return

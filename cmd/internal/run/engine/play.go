@@ -84,6 +84,10 @@ type expansionRun struct {
 // failure, so the model is not asked again. The result has the cost of the last attempt.
 func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result {
 	out := &search.Result{Ticket: at.x.Ticket, Attempt: 1}
+	if at.x.Stopped {
+		out.Path = at.stopped()
+		return out
+	}
 	at.run = ctx
 	at.handover.Opened = at.opened
 	at.handover.Replayed = at.count.Replayed

@@ -39,6 +39,9 @@ func (e *engine) countCredit(a *openGroup, numbers credit.Tree, credits *credit.
 	if hasUnfinishedPath(t) {
 		a.count.Risk(tally.RiskUnfinished)
 	}
+	if hasBrokenSurvivor(t) {
+		a.count.Risk(tally.RiskSurvivor)
+	}
 	if a.planner != nil && a.planner.Hindsight() {
 		a.count.Risk(tally.RiskHindsight)
 	}

@@ -37,6 +37,9 @@ func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 	case risks[tally.RiskUneven] > 0 && a.algorithm.Estimate.countsRollouts():
 		cause = "the advantage estimator counts the rollouts after a turn, and their number depends on that turn"
 		cure = "use `credit: pairs` or `credit: td`, with the default of credit.value"
+	case risks[tally.RiskSurvivor] > 0:
+		cause = "the infrastructure has ended a rollout that had survived its `chance`, and stopped paths escape such failures"
+		cure = "mend the cause of the failures, or raise run.retries"
 	case risks[tally.RiskMasked] > 0:
 		cause = "credit.overlong: mask has left out a rollout, so a rollout that is behind gains by running into a limit"
 		cure = "use `overlong: score`"

@@ -232,9 +232,10 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		OnlyDistill:    l.Algorithm.Estimate.distill.Only,
 		Verify:         l.methods.Verify,
 
-		ComparesHints:    method.ComparesHints(l.Algorithm.Estimate.Method),
-		CreditsMistakes:  l.Algorithm.Estimate.readsMistakes(),
-		UnscoredKeepLoss: l.Plan.Legacy().UnscoredKeepLoss,
+		ComparesHints:     method.ComparesHints(l.Algorithm.Estimate.Method),
+		CreditsMistakes:   l.Algorithm.Estimate.readsMistakes(),
+		UnscoredKeepLoss:  l.Plan.Legacy().UnscoredKeepLoss,
+		FailedLeaveWeight: l.Plan.Legacy().FailedLeaveWeight,
 	}
 	if l.Plan.Caller != nil {
 		c.IsCallerStopped = func() bool { return child.IsStopped(os.Getppid()) }

@@ -7,6 +7,7 @@ import (
 	"focus/cmd/internal/run/method"
 	"focus/internal/giventext"
 	"focus/search"
+	"focus/search/credit"
 )
 
 // fitSearchToRewards handles a search that the user has written as one function, together with a reward that may
@@ -47,7 +48,7 @@ func (ck sourceChecker) checkOwnSearch(ctx context.Context, from *Source) error 
 	if own == nil {
 		return nil
 	}
-	s, err := search.New(search.NewTree("", from.first), ck.algorithm.Strategy, search.Config{Bound: from.Bound})
+	s, err := search.New(search.NewTree("", from.first), ck.algorithm.Strategy, search.Config{Bound: from.Bound, SparesAll: true})
 	if err != nil {
 		return err
 	}
@@ -59,5 +60,22 @@ func (ck sourceChecker) checkOwnSearch(ctx context.Context, from *Source) error 
 			return fmt.Errorf("t.expand: begin: %w", giventext.ErrNoTokenIDs)
 		}
 	}
+	if err := ck.algorithm.checkLots(s.Tree()); err != nil {
+		return err
+	}
 	return checkNotStarved(s)
+}
+
+// checkLots returns an error if a search has drawn a lot in a made-up tree, and the job's estimator refuses lots. A
+// search that draws them only on real turns gets the same error with its first such group.
+func (a *Algorithm) checkLots(madeUp *search.Tree) error {
+	for n := range madeUp.Nodes() {
+		if n.Chance() != 0 {
+			_, err := a.Estimate.Estimate(credit.Tree{Nodes: []credit.Node{
+				{Parent: credit.NoParent}, {Turns: 1}, {Parent: 1, Turns: 1, Chance: n.Chance(), Reward: new(1.0)},
+			}})
+			return err
+		}
+	}
+	return nil
 }

@@ -27,7 +27,7 @@ func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[str
 	tree := search.NewTree("", from.first)
 	// A user's search may need real texts, and stop early on a made-up tree. The tree counts as far as it has grown,
 	// and a warning during the run tells if that size is wrong.
-	if s, err := search.New(tree, a.Strategy, search.Config{Bound: from.Bound}); err == nil {
+	if s, err := search.New(tree, a.Strategy, search.Config{Bound: from.Bound, SparesAll: true}); err == nil {
 		method.GrowInFull(ctx, from.Player, s, a.madeUpStart(from))
 	}
 	return engine.RootWeightOf(tree, method.ComparesHints(a.Estimate.Method))

@@ -29,6 +29,7 @@ type searchNode struct {
 	Folds    int        `json:"folds,omitempty"`
 	Done     bool       `json:"done,omitempty"`
 	Failed   bool       `json:"failed,omitempty"`
+	Stopped  bool       `json:"stopped,omitempty"`
 	Reward   *float64   `json:"reward,omitempty"`
 	Value    *float64   `json:"value,omitempty"`
 }
@@ -135,6 +136,7 @@ func (p *planner) addedAlong(path []*search.Node) (added [][]rollout.Message, at
 func (p *planner) describe(n *search.Node) searchNode {
 	s := &n.State
 	out := searchNode{ID: n.ID, Failed: n.Failure != nil, Done: s.Done() || n.Failure != nil, Value: n.Estimate, Folds: n.Folds()}
+	out.Stopped = n.Expansion.Stopped
 	turns, _ := p.tree.Edge(n.ID) // the search has checked the edge
 	out.Text, out.Logprobs = p.sampledIn(turns)
 	out.Notes = p.job.notesIn(turns)

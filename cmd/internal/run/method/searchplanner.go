@@ -32,6 +32,7 @@ type expandCall struct {
 	Nodes        []search.NodeID
 	Steps        int
 	Train, Apart bool
+	Chance       float64
 	hintCall
 }
 
@@ -239,7 +240,7 @@ func (p *planner) addPicks(c expandCall, line string) error {
 		p.dialogue.log.Drop(p.dialogue.key)
 		return errDiverged
 	}
-	how := search.Pick{Decisions: c.Steps, Probe: !c.Train, Apart: c.Apart, Hint: &rollout.Hint{Begin: c.Begin, Say: c.Say}}
+	how := search.Pick{Decisions: c.Steps, Probe: !c.Train, Apart: c.Apart, Chance: c.Chance, Hint: &rollout.Hint{Begin: c.Begin, Say: c.Say}}
 	if err := p.Add(c.Nodes, how); err != nil {
 		return p.badValueAt(line, fmt.Errorf("t.expand: %w", err))
 	}

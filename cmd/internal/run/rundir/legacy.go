@@ -83,6 +83,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.NullReplacesDefault = true
 		b.NotesRequestCutEvenly = true
 		b.MaskingEndsPlan = true
+		b.FailedLeaveWeight = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true

@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"strings"
 
+	"focus/internal/blame"
 	"focus/rollout"
 )
 
 // NotReproduced begins the cause of a branch that a program did not play as its parent. The reason follows.
-const NotReproduced = "not_reproduced_"
+const NotReproduced = blame.NotReproduced
 
 // Dropped reports whether a failure belongs to a branch that an agent program did not play as its parent. Such a
 // failure says nothing about the infrastructure.

@@ -39,3 +39,10 @@ func (c *Counters) RewardApart(role figures.Role, s rollout.State, solvedAbove f
 		c.t.Rewind.countBranch(reward, solvedAbove)
 	}
 }
+
+// RewardForStopped adds to the sum of the rewards what a survivor of a lot earns for the paths that were stopped.
+func (c *Counters) RewardForStopped(reward float64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.t.Reward += reward
+}

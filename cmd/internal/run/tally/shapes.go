@@ -58,6 +58,8 @@ const (
 	RiskBudget Risk = "cut_by_budget"
 	// RiskHindsight is a fork that a search in Python has added to a rollout after it has read an outcome.
 	RiskHindsight Risk = "fork_after_outcome"
+	// RiskSurvivor is a rollout that has survived a lot, and that the infrastructure has then ended.
+	RiskSurvivor Risk = "broken_survivor"
 	// RiskUneven is a fork whose edges lead to different numbers of rollouts, in a tree of another size than planned.
 	RiskUneven Risk = "uneven_fork"
 	// RiskMasked is a rollout that `overlong: mask` has left out.
