@@ -34,6 +34,9 @@ func (r referee) Step(_ context.Context, s env.Session, a rollout.Action) (env.S
 		answer.ToolCallID = a.Calls[0].ID
 	}
 	now := r.notation.stateAfter(scripted.Encode(reply))
+	if now.earns != 0 {
+		t.Reward = &now.earns
+	}
 	if !now.over {
 		t.Observations = []rollout.Message{answer}
 		s.State = s.State.(int) + 1

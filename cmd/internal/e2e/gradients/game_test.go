@@ -12,6 +12,10 @@ type state struct {
 	over    bool
 	// reward is nil if the game goes on, or has ended without a score.
 	reward *float64
+	// earns is the reward of the reply that moves here.
+	earns float64
+	// looksLost says that a search draws a lot here.
+	looksLost bool
 }
 
 func choose(name string, chance float64, yes, no *state) *state {
@@ -113,14 +117,15 @@ func (g game) truth() gradient {
 		case s.over:
 			return 0
 		case s.choice == "":
-			return value(s.yes, reach)
+			return s.earns + value(s.yes, reach)
 		}
 		p := s.chance
 		yes := value(s.yes, reach*p)
 		no := value(s.no, reach*(1-p))
 		truth[s.choice] += reach * p * (1 - p) * (yes - no)
-		return p*yes + (1-p)*no
+		return s.earns + p*yes + (1-p)*no
 	}
 	value(g.start, 1)
+	delete(truth, grader)
 	return truth
 }

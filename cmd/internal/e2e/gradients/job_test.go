@@ -55,6 +55,8 @@ type update struct {
 	turns float64
 	// squares is the sum of (weight × advantage)² over those turns.
 	squares float64
+	// survived says, by the name of each rollout that has looked lost, whether it has survived its lot.
+	survived map[string]bool
 }
 
 // play runs a job, and returns the update of each task and the warnings.
@@ -104,15 +106,16 @@ func (s setting) updates(t testing.TB, n notation, dir string) map[rollout.TaskI
 	updates := map[rollout.TaskID]update{}
 	for row, err := range run.Samples() {
 		require.NoError(t, err)
-		if !row.Valid || row.Advantages == nil {
-			continue
-		}
 		u, begun := updates[row.TaskID]
 		if !begun {
 			u.gradient = gradient{}
+			u.survived = map[string]bool{}
 		}
 		for at, m := range n.moves(row.TokenIDs) {
-			if row.LossMask[at] == 0 {
+			if m.to().looksLost {
+				u.survived[row.Info.Branch] = row.StopReason != rollout.StopLot
+			}
+			if row.LossMask[at] == 0 || !row.Valid || row.Advantages == nil {
 				continue
 			}
 			factor := weighted(row, at) / s.weight

@@ -26,6 +26,7 @@ type trial struct {
 	game game
 	// samples is the number of trees of a job that cannot play them all. 0 plays all.
 	samples int
+	hasLots bool
 }
 
 func (s setting) on(games ...game) []trial {
@@ -36,7 +37,9 @@ func (s setting) on(games ...game) []trial {
 	return trials
 }
 
-func (s setting) sampled(trees int, g game) []trial { return []trial{{s, g, trees}} }
+func (s setting) sampled(trees int, g game) []trial {
+	return []trial{{setting: s, game: g, samples: trees}}
+}
 
 func (s setting) with(keys string) setting {
 	s.keys += "\n" + keys
@@ -62,7 +65,7 @@ func twoLevels() setting { return searching(4, "{kind: spo-tree, widths: [2, 2],
 const rloo = "credit: rloo"
 
 func methods(t *testing.T) []method {
-	return slices.Concat(builtInSearches(), options(), pythonSearches(t))
+	return slices.Concat(builtInSearches(), options(), mishaps(t), pythonSearches(t))
 }
 
 func builtInSearches() []method {

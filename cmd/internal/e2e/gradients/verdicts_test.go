@@ -30,6 +30,9 @@ func TestEachMethodHasTheVerdictOfTheManual(t *testing.T) {
 }
 
 func (tr trial) measure(t *testing.T) measurement {
+	if tr.hasLots {
+		return tr.enumerateLots(t, tr.game)
+	}
 	if tr.samples == 0 {
 		return tr.enumerate(t, tr.game)
 	}
