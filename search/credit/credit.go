@@ -138,7 +138,7 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 	masked := e.Options.overlong(cut)
 	var drawn *lots
 	if tree.hasLots() {
-		if !e.allowsLots() {
+		if !e.allowsLots(tree) {
 			return nil, fmt.Errorf("estimator %s: %w", e.ID(), errLots)
 		}
 		drawn = cut.estimateReturns()

@@ -7,7 +7,7 @@ import (
 
 // errLots is the error for a tree with a [Node.Chance] whose estimator would give it a wrong gradient.
 var errLots = errors.New("the search stops paths by `chance`, and this estimator cannot make up for them. " +
-	"Use rloo, drgrpo, pairs, or td with the form loo or plain, each with the defaults of value and gamma")
+	"Use pairs, td with the form loo or plain, or, if no rollout forks, rloo or drgrpo. Keep the defaults of value and gamma")
 
 func (t Tree) hasLots() bool {
 	return slices.ContainsFunc(t.Nodes, func(n Node) bool { return n.Chance != 0 })
@@ -17,8 +17,26 @@ func (t Tree) hasLots() bool {
 // a return that is right on average give a gradient that is right on average. A division by a deviation is not linear,
 // leaf-mean counts the rollouts after a lot, and gamma counts the forks.
 // Nothing is known of a user's method.
-func (e Estimator) allowsLots() bool {
+func (e Estimator) allowsLots(t Tree) bool {
+	// rloo and drgrpo count rollouts too, and a stopped path is only one, however many its fork would have made.
+	if Has[Chain](e.Method) && t.forksBelowRoot() {
+		return false
+	}
 	return e.Options.Weighting == ChildMean && e.Options.Gamma == 1 && isLinear(e.Method)
+}
+
+func (t Tree) forksBelowRoot() bool {
+	hasChild := make([]bool, len(t.Nodes))
+	for _, n := range t.Nodes {
+		if n.Parent == NoParent || n.Apart || t.Nodes[n.Parent].Parent == NoParent {
+			continue
+		}
+		if hasChild[n.Parent] {
+			return true
+		}
+		hasChild[n.Parent] = true
+	}
+	return false
 }
 
 func isLinear(m Method) bool {

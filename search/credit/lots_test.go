@@ -106,6 +106,11 @@ func TestLotsChangeNoWeightAndNoPushBeforeThemOnAverage(t *testing.T) {
 	for _, m := range linearMethods {
 		for _, s := range []*sketch{groupWithLots(), forksWithLots()} {
 			e := Estimator{m, DefaultOptions()}
+			if Has[Chain](m) && s.Planned != FirstRollouts {
+				_, err := e.Estimate(s.Tree)
+				assert.ErrorIs(t, err, errLots, "a lot changes how many rollouts it counts")
+				continue
+			}
 			got, weights := meanPushes(t, e, s.Tree, 0)
 			want, wantWeights := pushes(t, e, withoutLots(s.Tree))
 			assert.InDeltaSlice(t, wantWeights, weights, 1e-12, m.ID())
