@@ -83,6 +83,75 @@ func TestSharedTurnIsOwnedOnce(t *testing.T) {
 	require.Equal(t, place{3, 0}, place{b.Info.Turns[1].Node, b.Info.Turns[1].Turn}, "turns count within their edge")
 }
 
+func TestTheWeightZeroMasksOnlyItsTurn(t *testing.T) {
+	g := simple("a")
+	for i, weights := range [][]float64{{0, 1}, {1, 0}} {
+		g.Nodes[i+1].Advantages = []float64{1, 1}
+		g.Nodes[i+1].Weights = weights
+	}
+	rows := build(t, g)
+	checkRows(t, rows)
+	require.Equal(t, []int8{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1}, rows.Samples[0].LossMask)
+	require.Equal(t, []int8{0, 0, 0, 0, 0, 1, 1, 1, 0, 0, 0, 0, 0, 0}, rows.Samples[1].LossMask)
+}
+
+// The first rollout is apart, so it leaves the shared turn to the second.
+func TestARolloutThatIsApartDoesNotOwnTheTurnsBeforeIt(t *testing.T) {
+	g := branched("a")
+	g.Nodes[2].Apart = true
+	rows := build(t, g)
+	checkRows(t, rows)
+	require.Equal(t, []int8{0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 1}, rows.Samples[0].LossMask)
+	require.Equal(t, []int8{0, 0, 0, 0, 0, 1, 1, 1, 0, 1, 1}, rows.Samples[1].LossMask)
+	require.Equal(t, new(1), rows.Samples[0].Info.RewoundTo)
+	require.Nil(t, rows.Samples[1].Info.RewoundTo)
+}
+
+func TestARowAfterAnInvalidOneOfItsRolloutIsTrained(t *testing.T) {
+	g := folded("a")
+	edgeOf(g, 1)[0].Exact = false
+	rows := build(t, g)
+	checkRows(t, rows)
+	require.NotContains(t, rows.Samples[0].LossMask, int8(1))
+	require.Equal(t, []int8{0, 0, 0, 0, 1, 1}, rows.Samples[1].LossMask)
+	require.Equal(t, []int8{0, 0, 0, 1, 1}, rows.Samples[2].LossMask)
+}
+
+func TestOnlyValidRowsWithAdvantagesCountAsTrained(t *testing.T) {
+	inexact := branched("a")
+	edgeOf(inexact, 3)[0].Exact = false
+	for want, g := range []Tree{simple("a"), inexact, branched("a")} {
+		for _, s := range build(t, g).Samples {
+			require.EqualValues(t, want, s.TrainedRollouts)
+		}
+	}
+}
+
+func TestRowsNameTheirAgentsOnlyIfTheTreeHasSeveral(t *testing.T) {
+	for second, want := range map[string]string{"white": "", "black": "white"} {
+		g := simple("a")
+		for i, name := range []string{"white", second} {
+			for _, turn := range edgeOf(g, i+1) {
+				turn.Conversation = &rollout.Conversation{Name: name}
+			}
+		}
+		require.Equal(t, want, build(t, g).Samples[0].Info.Agent)
+	}
+}
+
+// The first rollout has failed before its first turn, and so has no row.
+func TestTheFirstOutlineOfATreeHasTheColumnsOfItsTask(t *testing.T) {
+	played := simple("a")
+	early := state().Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: "connection"})
+	g := chains("a", early, played.Nodes[1].State, state(done(sampled(rollout.NewTokens(10), 100), 1)))
+	g.Task.Row = json.RawMessage(`{"level":7}`)
+	g.Text = func([]rollout.TokenID) string { return "x" }
+	rows := build(t, g)
+	require.Len(t, rows.Samples, 2)
+	require.Contains(t, string(rows.Samples[0].Info.Volatile.Outline), `"row":{"level":7}`)
+	require.NotContains(t, string(rows.Samples[1].Info.Volatile.Outline), `"row":{`)
+}
+
 func TestFoldsAreRows(t *testing.T) {
 	rows := build(t, folded("a"))
 	checkRows(t, rows)
@@ -244,6 +313,8 @@ func TestBuildRefusesWhatIsNotATree(t *testing.T) {
 		"another child": {func(t *Tree) { t.Nodes[3].Parent = 2 }, "does not descend"},
 		"turn twice":    {func(t *Tree) { t.Nodes[3].State = t.Nodes[2].State }, "is also turn 0 of node 2"},
 		"credit":        {func(t *Tree) { t.Nodes[1].Advantages = []float64{1, 2} }, "2 advantages for 1 turns"},
+		"truth":         {func(t *Tree) { t.Task.Truth = json.RawMessage("{") }, "its truth is not JSON"},
+		"tools":         {func(t *Tree) { t.Tools = []rollout.ToolSchema{{Parameters: json.RawMessage("{")}} }, "tools: "},
 		"logprobs":      {func(t *Tree) { edgeOf(*t, 2)[0].Logprobs = []float32{-1} }, "1 logprobs for 2 sampled"},
 		"versions":      {func(t *Tree) { edgeOf(*t, 2)[0].Versions = []rollout.VersionSpan{{Version: "v", Start: 0, End: 1}} }, "do not cover"},
 	} {
