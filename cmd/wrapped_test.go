@@ -21,6 +21,8 @@ type counter interface{ Load() int64 }
 type partKind[I any] struct {
 	// put gives the part its place in a job.
 	put func(*cmd.Job, I)
+	// remove takes the part out of a job, which must change its digest. It is nil if no job works without the part.
+	remove func(*cmd.Job)
 	// embed returns a struct that only embeds the interface.
 	embed func(I) I
 	// override returns a struct that embeds the interface, and has one method that counts and passes the call on.
@@ -36,6 +38,8 @@ type partRow[I any] struct {
 	make func(*testing.T) (j cmd.Job, bare I, concrete []I)
 	// refusal is in the error of each wrapper that a job does not take. If it is empty, a job must take all.
 	refusal string
+	// isDefault says that a job has this part if it names none.
+	isDefault bool
 }
 
 // wrapping is a part in one or more wrappers. overrides has a count for each of them that overrides a method.
@@ -77,6 +81,12 @@ func (k partKind[I]) test(t *testing.T) {
 			require.NoError(t, err)
 			require.NotZero(t, want.Rollouts)
 			require.Zero(t, want.Failed)
+			if k.remove != nil {
+				k.remove(&j)
+				without, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
+				require.NoError(t, err)
+				require.Equal(t, row.isDefault, without.Digest == want.Digest, "whether the job is the same without the part")
+			}
 			for _, w := range k.wrappings(bare, concrete) {
 				k.put(&j, w.part)
 				var before []int64
@@ -100,6 +110,8 @@ func (k partKind[I]) test(t *testing.T) {
 
 // A job with a wrapped part has the digest of the job with the bare one, or is refused.
 func TestAWrapperBehavesAsItsPart(t *testing.T) {
+	t.Run("manager", managers().test)
+	t.Run("trigger", triggers().test)
 	t.Run("policy", policies().test)
 	t.Run("environment", environments().test)
 	t.Run("strategy", strategies().test)
