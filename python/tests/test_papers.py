@@ -3,6 +3,7 @@
 papers.json keeps those values. A sample is a part of one of the authors' training sequences: the last node of its
 rollout, its first sampled token, the token after its last one, and its advantage before any whitening. A path has the
 nodes of a rollout that the authors' sampler built, when it got the job's replies, logprobs and random numbers.
+Some cases change a setting, so that the entropy decides ARPO's forks, or TreePO has to cut rollouts back.
 
 - AMAP-ML/Tree-GRPO 90b1709: compute_advantage, with the estimator `tree`.
 - RUC-NLPIR/ARPO a95cd08: compute_grpo_outcome_advantage, and vLLMRolloutWithTools.generate_sequences.
