@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rundir"
 	contexts "focus/context"
 	"focus/rollout"
@@ -49,7 +50,7 @@ func (ss Sources) FoldAdvice() string {
 
 func (s *Source) lacksGuidedFold() bool {
 	for _, member := range contexts.Members(s.agent.Context) {
-		if m, ok := contexts.As[*contexts.Summarize](member.Manager); ok && m.Config().Guided {
+		if m, ok := contexts.As[*contexts.Summarize](method.BaseOf(member.Manager)); ok && m.Config().Guided {
 			return false
 		}
 	}

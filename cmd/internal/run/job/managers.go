@@ -138,7 +138,7 @@ func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, t
 		return
 	}
 	for _, member := range contexts.Members(manager) {
-		m, ok := contexts.As[*contexts.Summarize](member.Manager)
+		m, ok := contexts.As[*contexts.Summarize](method.BaseOf(member.Manager))
 		if ok && !m.Config().InPlace && m.Config().FoldWorkspace == nil {
 			p.Warnings.WarnAbout(notice.MethodIgnored, foldnotes.RecallTool, "a fold of summarize stores texts in the environment's workspace, but the task has no tool `recall`. "+
 				"Unless another tool reads them, add the context manager `workspace`")

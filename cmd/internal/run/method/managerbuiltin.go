@@ -69,6 +69,14 @@ func (m *manager) withBase() (contexts.Manager, error) {
 	return m, nil
 }
 
+// BaseOf returns the Summarize from which a manager in Python derives, or else m itself.
+func BaseOf(m contexts.Manager) contexts.Manager {
+	if own, ok := m.(*manager); ok && own.base != nil {
+		return own.base
+	}
+	return m
+}
+
 // MaxNotesTokens returns the limit of the notes of a subclass of Summarize. For other managers it is unknown, and 0.
 func (m *manager) MaxNotesTokens(a contexts.Agent) int {
 	if m.base == nil {
@@ -130,8 +138,9 @@ func (v *managerCall) callBuiltIn(ctx context.Context, qs *questions, call *buil
 func (v *managerCall) compactionForBuiltIn(qs *questions, edited []item) (*contexts.Compaction, error) {
 	c := new(*v.c)
 	c.Messages = slices.Clone(v.live())
-	// As each question does, the fold gets a record of its own, with the tokens that the earlier ones have used.
-	c.Asked = &contexts.Asked{Spent: qs.Spent + sampledIDs(qs.Turns)}
+	// As each question does, the fold gets a record of its own, with the tokens that the earlier ones have used. Their
+	// penalties count towards its `penalty_cap`.
+	c.Asked = &contexts.Asked{Spent: qs.Spent + sampledIDs(qs.Turns), Others: slices.Clip(qs.Turns)}
 	if qs.HasActed {
 		c.State = qs.Env
 		c.Workspace = qs.Workspace

@@ -22,9 +22,10 @@ func buildSummarize(section string) (contexts.Manager, error) {
 	var keys struct {
 		InPlace    bool `json:"in_place"`
 		Guided     bool
-		KeepTurns  int  `json:"keep_turns"`
-		MaxFolds   int  `json:"max_folds"`
-		Structured bool `json:"structured_summary"`
+		KeepTurns  int      `json:"keep_turns"`
+		MaxFolds   int      `json:"max_folds"`
+		Structured bool     `json:"structured_summary"`
+		PenaltyCap *float64 `json:"penalty_cap"`
 		Trigger    struct {
 			Kind  string
 			Every int
@@ -36,6 +37,7 @@ func buildSummarize(section string) (contexts.Manager, error) {
 	c := contexts.SummarizeConfig{
 		InPlace: keys.InPlace, Guided: keys.Guided, KeepTurns: keys.KeepTurns, MaxFolds: keys.MaxFolds, StructuredSummary: keys.Structured,
 		Instruction: "Notes?", TranscriptTemplate: "{transcript} Notes?", IncludeFoldedGuidance: new(false), MaxReplyTokens: 64,
+		PenaltyCap: keys.PenaltyCap,
 	}
 	switch keys.Trigger.Kind {
 	case "turns":
@@ -153,6 +155,25 @@ async def compact(c):
 	s := reading{notes: strings.Repeat("n", 50), Config: agent.Config{MaxRolloutTokens: 400}}.play(t, m)
 	assert.Greater(t, len(foldsOf(s)), 2)
 	assert.LessOrEqual(t, s.Generated(), 400)
+}
+
+func TestRetriesOfABuiltInManagerShareItsPenaltyCap(t *testing.T) {
+	m := newManagerBench(t, python.Config{}).load(t, `
+class A(Summarize):
+    async def compact(self, c):
+        for _ in range(3):
+            try: return await super().compact(c)
+            except IncompleteCompactionError: pass
+        return c.seed
+context = A(trigger=Turns(3), structured_summary=True, penalty_cap=0.25)`)
+	assert.IsType(t, &contexts.Summarize{}, BaseOf(m))
+	turns := foldsOf(reading{}.play(t, m))
+	require.Len(t, turns, 6)
+	var sum float64
+	for _, turn := range turns {
+		sum += turn.Penalty
+	}
+	assert.InDelta(t, -0.25, sum, 1e-9)
 }
 
 func TestABuiltInManagerFoldsTheEditedMessages(t *testing.T) {
