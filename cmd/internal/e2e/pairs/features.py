@@ -153,6 +153,8 @@ OPTIONAL = {
     *between("search=pilot,until_spread", "context=python"),
     *between("search=until_spread,arpo,until_solved", "credit=python"),
     *between("search=python", "context=prefix_summary,mask_observations"),
+    *between("background=masked", "search=" + ",".join(VALUES["search"])),
+    *between("background=masked", "credit=" + ",".join(VALUES["credit"])),
 }
 
 
