@@ -17,6 +17,8 @@ type evaluatedTree struct {
 	// rewards are those of the rollouts that count.
 	rewards    []float64
 	candidates []evaluate.Candidate
+	// forStopped is what the survivors of lots add to the sum of the rewards.
+	forStopped float64
 	// returned is the rollout that the search has returned, or nil.
 	returned *dataset.Entry
 	// hasUnplayed says that a rollout has failed before it had a row.
@@ -70,6 +72,7 @@ func (t *evaluatedTree) addLastRow(s *dataset.Sample, e *dataset.Entry, above fl
 	role := roleOf(e)
 	if role == figures.Counted {
 		t.rewards = append(t.rewards, e.Reward)
+		t.forStopped += e.ForStopped
 	}
 	if role == figures.Counted || role == figures.Apart {
 		t.candidates = append(t.candidates, evaluate.Candidate{Answer: evaluate.AnswerOf(s), Estimate: s.Info.Estimate, Solved: e.Reward > above})

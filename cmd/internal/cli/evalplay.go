@@ -96,6 +96,7 @@ func (e *evaluation) tasks(o evalOptions, rows *training.Evaluated) ([]evaluate.
 			for _, reward := range tree.rewards {
 				out[i].Add(reward, o.above)
 			}
+			out[i].Reward += tree.forStopped
 		}
 	}
 	e.pickAnswers(out, trees)

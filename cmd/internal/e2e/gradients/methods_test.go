@@ -117,7 +117,7 @@ func options() []method {
 	cutGroup := searching(4, "{kind: group, size: 4, budget: {turns: 14}}").with(rloo).with("agent: {max_steps: 6}")
 	return []method{
 		{name: "`overlong: mask`", trials: group(3).with("credit: {kind: rloo, overlong: mask}").on(stepLimit())},
-		{name: "rollouts without a reward", trials: group(3).with(rloo).on(crash()), silent: true, instead: notice.NoReward},
+		{name: "failures that the model can cause", trials: group(3).with(rloo).on(crash()), silent: true, instead: notice.NoReward},
 		{name: "a `budget` that leaves rollouts unfinished", trials: cutTree.on(goodDetour())},
 		{name: "a `budget` that makes a group smaller", trials: cutGroup.on(goodDetour())},
 		{name: "`proposal`", trials: hot.on(lottery(0.21))},

@@ -1,13 +1,15 @@
 """Computes advantages and weights again, with the formulas of the manual.
 
 It leaves out the advantages of tree-grpo in a tree with a masked or unscored rollout, and those of a tree that outgrows
-the teacher's window.
+the teacher's window. It leaves out a tree in which the survivor of a lot has no reward: the oracle of gradients plays
+those.
 """
 
 from collections import defaultdict
 from itertools import pairwise
 from statistics import fmean, stdev
 
+import check_lots
 import jobs
 import tokens
 from findings import Findings
@@ -22,6 +24,7 @@ DEFAULT_METHODS = {
     "beam": "td",
     "puct": "td",
     "python": "td",
+    "roulette": "td",
 }
 # The weight of the root, for the searches of jobs.py whose rollouts share turns.
 PLANNED = {"pairs": 4, "tree_grpo": 6, "treepo": 4, "arpo": 4, "beam": 2, "puct": 5, "python": 4}
@@ -83,7 +86,7 @@ def z_score(value: float, values: list[float]) -> float:
 class Group:
     """Rollouts that begin at one node and are compared with each other, as one agent sees them."""
 
-    def __init__(self, job: Job, rollouts: list[Rollout], agent: str) -> None:
+    def __init__(self, job: Job, rollouts: list[Rollout], failed: list[Rollout], agent: str) -> None:
         self.job = job
         self.agent = agent
         self.root = rollouts[0].path[0]
@@ -94,6 +97,11 @@ class Group:
                 self.children[parent].add(node)
             for node in rollout.path:
                 self.rewards_below[node].append(self.reward(rollout))
+        # A rollout without a reward takes its share of the weight with it.
+        self.sharing: dict[int, set[int]] = defaultdict(set)
+        for rollout in rollouts + failed:
+            for parent, node in pairwise(rollout.path):
+                self.sharing[parent].add(node)
         self.size = len(rollouts)
         is_apart = rollouts[0].rewound or rollouts[0].hinted
         self.planned = None if is_apart else planned(job)
@@ -103,15 +111,22 @@ class Group:
         if soft := self.job.credit.get("soft_overlong"):
             length = sum(turn.length for turn in rollout.turns if turn.agent == self.agent and not turn.untrained)
             penalty = min(1, max(0, length - soft["max"] + soft["buffer"]) / soft["buffer"])
-        return rollout.agent_rewards[self.agent] - penalty
+        return check_lots.estimated(self.job, rollout, rollout.agent_rewards[self.agent] - penalty)
+
+    def kept(self, node: int) -> float:
+        """Returns the part of a node's weight that reaches a reward."""
+        return sum(map(self.kept, self.children[node])) / len(self.sharing[node]) if self.children[node] else 1
 
     def value(self, node: int) -> float:
-        return fmean(map(self.value, self.children[node])) if self.children[node] else self.rewards_below[node][0]
+        children = list(self.children[node])
+        if not children:
+            return self.rewards_below[node][0]
+        return fmean(map(self.value, children), list(map(self.kept, children)))
 
     def weight(self, rollout: Rollout) -> float:
-        weight = float(self.planned or len(self.children[self.root]))
+        weight = float(self.planned or len(self.sharing[self.root]))
         for node in rollout.path[:-1]:
-            weight /= len(self.children[node])
+            weight /= len(self.sharing[node])
         return weight
 
     def td(self, path: list[int]) -> float:
@@ -169,9 +184,13 @@ def check_tree(found: Findings, job: Job, tree: list[Rollout]) -> None:
     for rollout in too_long:
         longest = max(len(row["token_ids"]) for row in rollout.rows)
         found.at(rollout.place).need("teacher-window", longest + len("\n\n" + jobs.HINT) >= job.window)
-    if not too_long:
+    if not too_long and not check_lots.has_failed_survivor(job, tree):
         for agent in {turn.agent for r in tree for turn in r.turns}:
             check_agent(found, job, tree, agent)
+
+
+def origin(rollout: Rollout) -> tuple[bool, bool, int]:
+    return rollout.rewound, rollout.hinted, rollout.path[0]
 
 
 def check_agent(found: Findings, job: Job, tree: list[Rollout], agent: str) -> None:
@@ -179,9 +198,10 @@ def check_agent(found: Findings, job: Job, tree: list[Rollout], agent: str) -> N
     reasons = {r: "overlong" for r in scored if masked(job, r)} | dict.fromkeys(copies_in(tree), "pruned")
     compared = [r for r in scored if r not in reasons]
     has_own_mistake = any(r.owns(turn) for r in compared for turn in punished_turns(job, r, agent))
-    groups = list(grouped(compared, lambda r: (r.rewound, r.hinted, r.path[0])).values())
+    groups = list(grouped(compared, origin).values())
     alike = groups if any(r.hinted for r in compared) else [compared]
-    teaches = any(len({r.agent_rewards[agent] for r in some}) > 1 for some in alike) or has_own_mistake
+    rewards = [{round(check_lots.estimated(job, r, r.agent_rewards[agent]), 9) for r in some} for some in alike]
+    teaches = any(len(distinct) > 1 for distinct in rewards) or has_own_mistake
     dropped = "zero-spread" if job.credit.get("drop_zero_spread") and not teaches else None
     for rollout in scored:
         reason = reasons.get(rollout, dropped)
@@ -200,10 +220,11 @@ def check_agent(found: Findings, job: Job, tree: list[Rollout], agent: str) -> N
     if dropped or (method_of(job) == "combine" and not scored):
         return
 
+    failed = grouped((r for r in tree if r.reward is None and r not in reasons), origin)
     terms = defaultdict(list)
     by_token: dict[object, float] = defaultdict(float)
     for rollouts in groups:
-        group = Group(job, rollouts, agent)
+        group = Group(job, rollouts, failed.get(origin(rollouts[0]), []), agent)
         for rollout in rollouts:
             found.met["punished turns"] += len(punished_turns(job, rollout, agent))
             found.met["punished sub-agents"] += any(turn.acts for turn in punished_turns(job, rollout, agent))
@@ -211,7 +232,8 @@ def check_agent(found: Findings, job: Job, tree: list[Rollout], agent: str) -> N
                 if gets_none(job, rollout, turn):
                     found.met["turns masked by Python"] += 1
                     continue
-                terms[turn.id].append((group.weight(rollout), group.advantage(rollout, turn)))
+                factor, advantage = check_lots.factor(job, rollout, turn.node), group.advantage(rollout, turn)
+                terms[turn.id].append((group.weight(rollout) * factor, advantage and advantage / factor))
                 if method_of(job) == "python" and marks.is_by_token(whole_text(rollout, turn)):
                     by_token[turn.id] += group.weight(rollout)
     for rollout in tree:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from statistics import fmean
 
+import check_lots
 import focus_rollouts
 import jobs
 import tokens
@@ -26,6 +27,11 @@ def counted(run: Run) -> list[Rollout]:
 def mean(values: Iterable[float | None]) -> float | None:
     known = [value for value in values if value is not None]
     return fmean(known) if known else None
+
+
+def counting(run: Run, rollout: Rollout) -> float:
+    """Returns what a rollout adds to a mean reward."""
+    return check_lots.estimated(run.job, rollout, rollout.reward or 0)
 
 
 def check_fields(found: Findings, reader: str, got: Json, want: Json) -> None:
@@ -54,7 +60,7 @@ def check_summary(found: Findings, run: Run, got: Json, record: list[Sampled]) -
         "groups": len(run.trees),
         "rows": len(run.rows),
         "scored": len(counted(run)),
-        "reward_sum": sum(r.reward or 0 for r in counted(run)),
+        "reward_sum": sum(counting(run, r) for r in counted(run)),
         "stops": Counter(r.last["stop_reason"] for r in run.rollouts),
     }
     if run.job.features["search"] != "beam":  # it leaves rollouts unfinished
@@ -136,7 +142,7 @@ def check_inspect(found: Findings, run: Run, got: Json) -> None:
         "rollouts": len(run.rollouts),
         "scored": len(counted(run)),
         "truncated": sum(r.last["truncated"] for r in run.rollouts),
-        "mean_reward": mean(r.reward for r in counted(run)),
+        "mean_reward": mean(counting(run, r) for r in counted(run)),
     }
     check_fields(found, "inspect", got, want)
 
@@ -257,10 +263,13 @@ def check_batch(found: Findings, run: Run, stored: dict[str, Json], batch: Batch
         check_fields(found, "batch", row, {column: want.get(column) for column in columns})
     trees = {row["tree_id"] for row in rows}
     rollouts = [r for r in counted(run) if r.last["tree_id"] in trees]
-    means = {"reward/mean": mean(r.reward for r in rollouts), "success/mean": mean(r.solved for r in rollouts)}
+    means = {
+        "reward/mean": mean(counting(run, r) for r in rollouts),
+        "success/mean": mean(r.solved for r in rollouts),
+    }
     if run.job.features["episode"] != "no":
         # The numbers of one reward count also where another reward broke.
-        reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not r.rewound and not r.broke]
+        reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not (r.rewound or r.broke or r.stopped)]
         means[f"rewards/{jobs.episode_reward(run.job.features)}/replies"] = mean(len(r.main_replies) for r in reporting)
     check_fields(found, "batch", metrics, means)
     return rollouts

@@ -109,7 +109,7 @@ def check_tree(found: Findings, job: Job, tree: list[Rollout], record: list[Samp
     branches = [r for r in tree if r.rewound]
     for rollout in tree:
         check_end(found.at(rollout.place), job, rollout)
-    if search["kind"] == "python":
+    if job.features["search"] == "python":
         check_own_search(found, job, fresh, [r for r in branches if not r.hinted], record)
         return
     # No branch point lies inside a question. The last one before it can lie inside the reply that calls the tool.

@@ -49,7 +49,7 @@ def check_length(found: Findings, job: Job, rollout: Rollout, reply: Reply) -> N
     """A reply has the same limit with segments as without."""
     length = sum(turn.length for turn in reply.turns)
     found.need("max_tokens", length <= rollout.limits["max_tokens"])
-    if not reply.ended and not reply.looped and not job.limits_tokens:
+    if not reply.ended and not reply.looped and not reply.abandoned and not job.limits_tokens:
         found.equal("length of a cut reply", length, rollout.limits["max_tokens"])
 
 

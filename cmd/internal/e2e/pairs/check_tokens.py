@@ -40,6 +40,7 @@ def check_record(found: Findings, run: Run, record: list[Sampled]) -> None:
 
 def check_trained_once(found: Findings, run: Run) -> None:
     turns = [(rollout, turn) for rollout in run.rollouts for turn in rollout.turns]
+    turns = [(r, turn) for r, turn in turns if not (run.job.features["search"] == "roulette" and r.reward is None)]
     scored_trees = {rollout.last["tree_id"] for rollout in run.rollouts if rollout.reward is not None}
     for turn_id, copies in grouped(turns, lambda copy: copy[1].id).items():
         trained = sum(turn.trained for _, turn in copies)
@@ -66,7 +67,7 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
     found.need(
         "max_rollout_tokens", sum(turn.length for turn in rollout.turns) <= limits.get("max_rollout_tokens", math.inf)
     )
-    if rollout.turns[-1].fold and plans.ORDER_OF_TOOL not in rollout.turns[-1].prompt:
+    if rollout.turns[-1].fold and not rollout.stopped and plans.ORDER_OF_TOOL not in rollout.turns[-1].prompt:
         found.need(
             "fold without a reply", may_end_with_notes(job, rollout) and rollout.last["stop_reason"] != "max_steps"
         )

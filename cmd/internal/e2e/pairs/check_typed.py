@@ -31,7 +31,7 @@ def check(found: Findings, run: Run, folder: Path) -> None:
         for name, value in tasks[episode.task_id].items():
             if name not in typed.WITH_PICTURES:
                 own.equal("typed row", episode.row.get(name), value)
-        if rollout.reward is not None and not rollout.broke:
+        if rollout.reward is not None and not rollout.broke and not rollout.stopped:
             check_rollout(own, run.job, rollout, episode)
 
 

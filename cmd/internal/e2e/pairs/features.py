@@ -40,6 +40,7 @@ VALUES = {
         "rewind",
         "until_solved",
         "python",
+        "roulette",
     ],
     "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill", "python", "critic"],
     "think": ["none", "drop", "keep", "open"],
@@ -94,7 +95,8 @@ REFUSED = {
     ),
     *between("env=program,agents", "segments=steps,tokens,stop"),
     *between("env=program,agents", "workspace=yes"),
-    *between("env=program,agents", "search=pairs,tree_grpo,treepo,arpo,beam,puct,rewind,until_solved,python"),
+    *between("env=program,agents", "search=pairs,tree_grpo,treepo,arpo,beam,puct,rewind,until_solved,python,roulette"),
+    *between("search=roulette", "credit=mistake,all,distill,python"),
     *between("env=program,agents,single", "start=column,own"),
     *between("env=program,agents", "prefill=yes"),
     *between("search=treepo", "segments=no"),
@@ -152,7 +154,7 @@ ACCEPTED = {
 OPTIONAL = {
     *between("search=pilot,until_spread", "context=python"),
     *between("search=until_spread,arpo,until_solved", "credit=python"),
-    *between("search=python", "context=prefix_summary,mask_observations"),
+    *between("search=python,roulette", "context=prefix_summary,mask_observations"),
     *between("background=masked", "search=" + ",".join(VALUES["search"])),
     *between("background=masked", "credit=" + ",".join(VALUES["credit"])),
 }

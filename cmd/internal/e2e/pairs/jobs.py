@@ -28,6 +28,7 @@ OBSERVER: Json = {"path": "last_reply.py", "name": "fragile", "weight": 0}
 TEXTS = ["answer", "reply", "prompt_and_reply"]
 LUCKS = {"a": [8, 10, 5], "b": [6]}  # the tasks of each source, by their good moves in ten
 
+CHANCE = 0.75
 SEARCHES: dict[str, Json] = {
     "group": {"kind": "group", "size": 3},
     "pilot": {"kind": "group", "size": 3, "pilot": 2},
@@ -41,6 +42,7 @@ SEARCHES: dict[str, Json] = {
     "rewind": {"kind": "rewind", "size": 2, "branches": 2, "when": "any_fails"},
     "until_solved": {"kind": "rewind", "size": 1, "branches": 2, "until_solved": True, "budget": {"leaves": 7}},
     "python": {"kind": "python", "path": "methods.py"},
+    "roulette": {"kind": "python", "path": "lots.py", "args": {"chance": CHANCE}},
 }
 CREDITS: dict[str, Json] = {
     "mistake": {"kind": "mistake"},

@@ -28,7 +28,7 @@ def check_rollouts(found: Findings, run: Run, record: list[Sampled]) -> None:
             check_segments.check_rollout(found.at(rollout.place), run.job, rollout)
             check_prompts = check_manager.check_rollout if "python" in rollout.managers else check_context.check_rollout
             check_prompts(found.at(rollout.place), run.job, rollout)
-        if rollout.reward is not None and not rollout.broke:
+        if rollout.reward is not None and not rollout.broke and not rollout.stopped:
             check_episode.check_rollout(found.at(rollout.place), run.job, rollout)
         found.met["rollouts"] += 1
         if any(any(row["span_context_version"]) for row in rollout.rows):

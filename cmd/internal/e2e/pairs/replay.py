@@ -2,6 +2,7 @@
 
 import re
 
+import check_lots
 import jobs
 import managers
 import tokens
@@ -75,8 +76,9 @@ def play(found: Findings, job: Job, rollout: Rollout) -> game.Game:
             rollout.broke = True
             found.met["broken steps scored 0" if job.features["env"] == "step_zero" else "broken steps"] += 1
         else:
+            reply.move = move
             reply.observation, _ = state.play(move)
-    if job.features["env"] == "step_zero" and not rollout.broke and state.breaks_score():
+    if job.features["env"] == "step_zero" and not rollout.broke and not rollout.stopped and state.breaks_score():
         rollout.broke = True
         found.met["broken scores"] += 1
         if state.over():
@@ -95,6 +97,15 @@ def check_broken(found: Findings, job: Job, rollout: Rollout, state: game.Game) 
         rollout.mistake = mistake_of(rollout, state)
     for row in rollout.rows:
         found.equal("reward after an exception", row["reward"], rollout.reward)
+
+
+def check_stopped(found: Findings, job: Job, rollout: Rollout) -> None:
+    """A rollout that a lot has stopped has only the rewards of its turns."""
+    rollout.reward = sum(check_lots.of_reply(job, rollout, reply) for reply in rollout.replies)
+    rollout.agent_rewards = {turn.agent: rollout.reward for turn in rollout.turns}
+    for row in rollout.rows:
+        found.equal("reward of a stopped rollout", row["reward"], rollout.reward)
+    found.met["stopped rollouts"] += 1
 
 
 def score(job: Job, rollout: Rollout, state: game.Game) -> None:
@@ -146,6 +157,9 @@ def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
     check_prefill(found, job, rollout)
     if rollout.broke:
         check_broken(found, job, rollout, state)
+        return
+    if rollout.stopped:
+        check_stopped(found, job, rollout)
         return
     if job.features["reward"] == "raises" and game.unreadable(tokens.answer(rollout.replies[-1].text)):
         found.need("broken reward is scored", all(row["reward"] is None for row in rollout.rows))

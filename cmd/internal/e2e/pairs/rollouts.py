@@ -105,6 +105,8 @@ class Reply:
     fold: list[Turn] = field(default_factory=list)
     # What the game has answered, if the reply was a move.
     observation: str | None = None
+    # What the game was told, if the reply was a move.
+    move: str | None = None
     # The rollout has ended between two of its segments.
     abandoned: bool = False
 
@@ -173,6 +175,10 @@ class Rollout:
     @property
     def hinted(self) -> bool:
         return "hinted" in self.last["info"]
+
+    @property
+    def stopped(self) -> bool:
+        return bool(self.last["stop_reason"] == "lot")
 
     @property
     def solved(self) -> bool:
@@ -342,6 +348,8 @@ def rollout_of(job: Job, rows: list[Json]) -> Rollout:
     if "python" in rollout.managers and job.limits_tokens and rollout.replies:
         last = rollout.task_replies[-1]
         last.abandoned = not last.ended and not reaches_limit(job, rollout, last)
+    if rollout.stopped and rollout.task_replies and not rollout.task_replies[-1].ended:
+        rollout.task_replies[-1].abandoned = not reaches_limit(job, rollout, rollout.task_replies[-1])
     return rollout
 
 

@@ -96,6 +96,7 @@ EVENTS = [
     "rivals from Python",
     "scores of a manager",
     "standstills",
+    "stopped rollouts",
     "steps that read the reasoning",
     "segments that end at a text",
     "sub-agents without steps",

@@ -341,6 +341,22 @@ class BrokenEnvironmentTest(PlayedJob):
         )
 
 
+class LotsTest(PlayedJob):
+    job_features = features.PLAIN | {"search": "roulette"}
+
+    def test_the_job_is_right(self):
+        found, _ = self.checked()
+        self.assertEqual(found.wrong, {})
+
+    def test_each_damage_is_noticed(self):
+        self.assert_noticed(
+            [
+                ("weight", lambda rows, job: [row.update(weights=[1.0] * len(row["weights"])) for row in rows]),
+                ("reward of a stopped rollout", lambda rows, job: [row.update(reward=0.5) for row in rows]),
+            ]
+        )
+
+
 class ListTest(PlayedJob):
     job_features = features.PLAIN | {
         "env": "tools",

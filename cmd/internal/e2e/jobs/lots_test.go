@@ -1,0 +1,90 @@
+package jobs
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd"
+	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/internal/notice"
+	"focus/rollout"
+)
+
+// threeSteps earns 1, 2 and 3.
+const threeSteps = `"", float(self.n), self.n == 3`
+
+// lotSearch returns the flag for a search in which 16 rollouts draw a lot after their first turn.
+func lotSearch(t *testing.T, chance string) string {
+	return "--set=search={path: " + textFile(t, "lots.py", `async def search(t):
+    paths = await t.expand([t.root] * 16, steps=1)
+    for path in await t.expand([path[-1] for path in paths], chance=`+chance+`):
+        assert path[-1].stopped == (len(path) == 1)
+`) + "}"
+}
+
+func rowsOfRun(t *testing.T, dir string) (rows []*dataset.Sample) {
+	run, err := dataset.Read(dir)
+	require.NoError(t, err)
+	for row, err := range run.Samples() {
+		require.NoError(t, err)
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func TestARowKeepsItsRewardAndAMeanCountsASurvivorForTheStopped(t *testing.T) {
+	judge := "--set=reward=" + textFile(t, "judge.py", "def score(response):\n    return 2.0\n")
+	for name, c := range map[string]struct {
+		flag                        string
+		stopped, survivor, estimate float64
+	}{
+		"rewards of turns":  {"--set=credit=rloo", 1, 6, 1 + 5/0.25},
+		"a reward of a job": {judge, 0, 2, 2 / 0.25},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			out := newDir(t)
+			sum := ran(t, walkingJob(t, threeSteps, ""), lotSearch(t, "0.25"), c.flag, "--out", out)
+			stopped := sum.Stops[rollout.StopLot]
+			require.True(t, stopped > 0 && stopped < 16, stopped)
+			for _, row := range rowsOfRun(t, out) {
+				want := []float64{c.survivor, c.survivor, c.estimate}
+				if row.StopReason == rollout.StopLot {
+					want = []float64{c.stopped, c.stopped, c.stopped}
+				}
+				assert.Equal(t, want, []float64{*row.Reward, *row.Return, *row.Info.EstimatedReward})
+			}
+			total := float64(stopped)*c.stopped + float64(16-stopped)*c.estimate
+			assert.InDelta(t, total, sum.Reward, 1e-9)
+			assert.InDelta(t, total/16, storedSummary(t, out).MeanReward, 1e-9)
+			assert.Empty(t, textsOfCode(sum, notice.GradientBiased))
+		})
+	}
+}
+
+func TestAJobRefusesALotThatCannotBeRight(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ chance, credit, want string }{
+		{"0.5", "grpo", "this estimator cannot make up for them"},
+		{"0", "rloo", "chance is 0, and must be a number above 0"},
+		{"0.5, apart=True", "rloo", "it takes no `apart`"},
+	} {
+		code, _, errs := focus(t, "run", walkingJob(t, threeSteps, "credit: "+c.credit), lotSearch(t, c.chance), "--out", newDir(t))
+		assert.Equal(t, cmd.ExitRefused, code, errs)
+		assert.Contains(t, errs, c.want)
+	}
+}
+
+func TestAResumedRunOfAnEarlierReleaseGivesAFailedTwinsWeightToTheOther(t *testing.T) {
+	t.Parallel()
+	// The first of the two twins breaks in its last step.
+	step := `"", 1 / (self.n < 2 or next(moves) % 2), self.n == 2`
+	file := walkingJob(t, step, "run: {concurrency: 1}")
+	now, before := ranByTwoRules(t, rundir.RulesOfClosedLists, file, "--set=search={kind: spo-tree, widths: [1, 2], segment: 1}")
+	assert.Equal(t, 1, now.Scored)
+	assert.Equal(t, 1, before.Scored)
+	assert.NotEqual(t, before.Verified.Digest, now.Verified.Digest)
+}

@@ -1,0 +1,33 @@
+"""Computes again what the lots of user/lots.py mean for rewards, weights and advantages."""
+
+from jobs import CHANCE, Job, rewards
+from rollouts import Reply, Rollout
+from user import game
+
+
+def factor(job: Job, rollout: Rollout, node: int) -> float:
+    """Returns how many paths the edge into a node stands for. Each step is an edge, and so is a fold after it."""
+    if job.features["search"] != "roulette":
+        return 1.0
+    steps = sorted({turn.node for turn in rollout.turns if not turn.fold})
+    return float(CHANCE ** -sum(start <= node for start in steps[1:3]))
+
+
+def of_reply(job: Job, rollout: Rollout, reply: Reply) -> float:
+    """Returns the reward of a sampled reply that does not end the game. The rewards of a job replace it."""
+    pays = rollout.env == "step" and rewards(job.features, rollout.env) == ["env"]
+    return game.good(reply.move) / 32 if pays and reply.move is not None else 0.0
+
+
+def estimated(job: Job, rollout: Rollout, reward: float) -> float:
+    """Divides each part of a reward by the chances of the lots before it."""
+    if job.features["search"] != "roulette":
+        return reward
+    parts = [(of_reply(job, rollout, reply), reply.turns[-1].node) for reply in rollout.replies if reply.turns]
+    if not rollout.stopped:
+        parts.append((reward - sum(part for part, _ in parts), rollout.path[-1]))
+    return sum(part * factor(job, rollout, node) for part, node in parts)
+
+
+def has_failed_survivor(job: Job, tree: list[Rollout]) -> bool:
+    return any(r.reward is None and factor(job, r, r.path[-1]) > 1 for r in tree)
