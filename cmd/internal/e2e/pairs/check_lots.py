@@ -1,16 +1,29 @@
 """Computes again what the lots of user/lots.py mean for rewards, weights and advantages."""
 
+from itertools import pairwise
+
 from jobs import CHANCE, Job, rewards
 from rollouts import Reply, Rollout
 from user import game
 
 
+def lots_of(rollout: Rollout) -> list[int]:
+    """Returns the first node after each lot. The nodes of one call have one step, and numbers that follow each other."""
+    steps = {turn.node for turn in rollout.turns if not turn.fold}
+    starts, has_step = [], rollout.path[1] in steps
+    for before, node in pairwise(rollout.path[1:]):
+        if node != before + 1 or (has_step and node in steps):
+            starts.append(node)
+            has_step = False
+        has_step |= node in steps
+    return starts[:2]
+
+
 def factor(job: Job, rollout: Rollout, node: int) -> float:
-    """Returns how many paths the edge into a node stands for. Each step is an edge, and so is a fold after it."""
+    """Returns how many paths the edge into a node stands for."""
     if job.features["search"] != "roulette":
         return 1.0
-    steps = sorted({turn.node for turn in rollout.turns if not turn.fold})
-    return float(CHANCE ** -sum(start <= node for start in steps[1:3]))
+    return float(CHANCE ** -sum(start <= node for start in lots_of(rollout)))
 
 
 def of_reply(job: Job, rollout: Rollout, reply: Reply) -> float:

@@ -148,7 +148,7 @@ def check_conversation(found: Findings, job: Job, rollout: Rollout, row: Json) -
     replies = [piece.partition(tokens.END)[0] for piece in text.split(tokens.REPLY)[1:]]
     replies = replies[: len(replies) - sum(turn.fold for turn in turns)]  # the messages end before a fold in place
     is_open = any(turns[-1] in (reply.turns if reply.abandoned else reply.turns[:-1]) for reply in rollout.replies)
-    if is_open and "python" in rollout.managers:
+    if is_open and ("python" in rollout.managers or rollout.stopped):
         # Nothing has parsed the reply yet. If only notes have come between, the message can be the finished one.
         del messages[-1], replies[-1]
     found.equal("messages", [answer_of(message) for message in messages], list(map(tokens.answer, replies)))
