@@ -40,10 +40,15 @@ type searchRun struct {
 	err  error
 }
 
-func runSearch(ctx context.Context, t *testing.T, j cmd.Job) (run searchRun) {
+func runSearch(ctx context.Context, t *testing.T, j cmd.Job) searchRun {
+	j.Keys = searchKeys + j.Keys
+	return runKeys(ctx, t, j)
+}
+
+// runKeys runs a job that has all its keys.
+func runKeys(ctx context.Context, t *testing.T, j cmd.Job) (run searchRun) {
 	var log strings.Builder
 	j.Log = &log
-	j.Keys = searchKeys + j.Keys
 	dir := filepath.Join(t.TempDir(), "run")
 	_, run.err = j.Run(ctx, dir)
 	run.log = log.String()

@@ -22,9 +22,11 @@ const (
 	usesDir = "uses"
 	// treesDir has a [pairList] of the trees, unless the run has [Config].ForgetTrees.
 	treesDir = "trees"
+	// outcomesDir has a [pairList] of the trees with their [Rows].Outcome, if they have any.
+	outcomesDir = "outcomes"
 )
 
-var notesDirs = [...]string{unplayedDir, secondsDir, usesDir, treesDir}
+var notesDirs = [...]string{unplayedDir, secondsDir, usesDir, treesDir, outcomesDir}
 
 // secondsOfTrees has [Rows].Seconds of each tree.
 type secondsOfTrees map[rollout.TreeID]map[int32]rollout.Seconds

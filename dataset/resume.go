@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -92,6 +93,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 		cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, receipts: map[string]receipt{},
 		pictures: cmp.Or(cfg.Pictures, picture.NewStore(cfg.Dir)), columns: picture.NewColumnStore(cfg.Dir), warnings: notice.To(cfg.Notice),
 		pairBytes: map[int]int64{}, inherited: map[int]bool{}, openFiles: map[string]bool{}, openTrees: map[string]bool{},
+		outcomes: map[rollout.TreeID]json.RawMessage{},
 	}
 	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.sweep(); err != nil {

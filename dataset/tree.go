@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -82,6 +83,9 @@ type Rows struct {
 	Nodes   []*Node
 	// Seconds has the time of each rollout, by the node at which it ended. It can be nil. Only [Entry] shows it.
 	Seconds map[int32]rollout.Seconds
+	// Outcome is what a resumed job must know of the tree, so that it need not read the rows; see [Run.Outcomes]. Give it
+	// to all trees of a run, or to none.
+	Outcome json.RawMessage
 
 	unplayed unplayedTrees
 	// memory is nil unless the rows come from [Build].

@@ -103,9 +103,10 @@ type Writer struct {
 	// trees has all trees that were written. A tree that is written again could
 	// be trained twice.
 	trees map[rollout.TreeID]bool
-	// unplayed and seconds belong to the open shards.
+	// unplayed, seconds and outcomes belong to the open shards.
 	unplayed unplayedTrees
 	seconds  secondsOfTrees
+	outcomes map[rollout.TreeID]json.RawMessage
 	pictures *picture.Store
 	columns  *picture.Store
 	err      error
@@ -166,6 +167,9 @@ func (w *Writer) Write(r Rows) error {
 	maps.Copy(w.unplayed, r.unplayed)
 	if len(r.Seconds) > 0 && len(r.Nodes) > 0 {
 		w.seconds[r.Nodes[0].Tree] = r.Seconds
+	}
+	if r.Outcome != nil && len(r.Nodes) > 0 {
+		w.outcomes[r.Nodes[0].Tree] = r.Outcome
 	}
 	// Pictures leave with their shards, so a pair of small rows must not name a large part of the limit.
 	if int64(w.size())+w.openFileBytes < int64(w.cfg.ShardBytes) {
@@ -277,7 +281,7 @@ func (w *Writer) seal() error {
 		w.sealedBytes += s.shard.Bytes
 	}
 	pair := Manifest{Shards: shards}.Pairs()[0]
-	if err := errors.Join(w.sealFiles(pair), w.sealTrees(pair)); err != nil {
+	if err := errors.Join(w.sealFiles(pair), w.sealTrees(pair), w.sealOutcomes(pair)); err != nil {
 		return err
 	}
 	dir := filepath.Join(w.cfg.Dir, shardsDir)

@@ -102,6 +102,7 @@ class JobReply(TypedDict):
     branches: bool
     policy: PolicyDescription
     objects: NotRequired[bool]
+    search_remembers: NotRequired[bool]
     log_format: NotRequired[str]
 
 # internal/notice.Warning, which Go writes.
@@ -212,6 +213,7 @@ class State(TypedDict):
     sources: NotRequired[list[list[int]]]
     last: NotRequired[str]
     credit_states: NotRequired[dict[str, str]]
+    shared: NotRequired[dict[str, float]]
     starts: NotRequired[dict[str, list[int]]]
     successes: NotRequired[dict[str, str]]
 

@@ -276,6 +276,9 @@ class Player:
         )
         if name == "train":
             self.evaluations.use(out)
+        # Only the job knows this, because it has loaded the search.
+        if name == "train" and not self._starts and job.describe().get("search_remembers"):
+            self._starts = Starts(self.out)
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
         return job

@@ -1,4 +1,4 @@
-"""Saves what a job remembers about each task: its start in a reverse curriculum, and its estimator's state.
+"""Saves what a job remembers of earlier groups: the start and the state of each task, and the search's shared numbers.
 
 It serves trainers that bring their own tasks, because their checkpoints have no place for the state of a job.
 """
@@ -11,8 +11,8 @@ from typing import Any
 
 from ..job import Job
 
-# starts.jsonl keeps these parts of a job's state. Each part has its entries by task.
-PARTS = ("starts", "successes", "credit_states")
+# starts.jsonl keeps these parts of a job's state. Each part has its entries by task or by name.
+PARTS = ("starts", "successes", "credit_states", "shared")
 Parts = dict[str, dict[str, Any]]
 
 

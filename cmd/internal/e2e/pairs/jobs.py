@@ -89,6 +89,10 @@ class Job:
         return self.limits_context or self.features["limit"] == "rollout"
 
     @property
+    def remembers(self) -> bool:
+        return remembers(self.features, self.keys["seed"])
+
+    @property
     def credit(self) -> Json:
         return dict(self.keys.get("credit", {}))
 
@@ -272,6 +276,11 @@ def splits_groups(f: Features, seed: int) -> bool:
     return has_class and plays_whole and seed % 2 == 1
 
 
+def remembers(f: Features, seed: int) -> bool:
+    """Says whether the search has the parameters `state` and `shared`. A training is then synchronous."""
+    return f["search"] == "python" and seed % 2 == 1
+
+
 def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: str) -> Job:
     """Writes job.yaml and all files that it names."""
     first = "step" if f["env"] in STEPS else f["env"]
@@ -293,7 +302,8 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     if f["mix"] == "own_context":
         sources["a"]["context"] = managers.section(f, chosen)
     if f["search"] == "python":
-        keys["search"] = {**keys["search"], "args": branch_hint(f)}
+        own_options = {} if remembers(f, seed) else {"state": None, "shared": None}
+        keys["search"] = {**keys["search"], "args": branch_hint(f) | own_options}
     if f["rows"] == "column":
         keys["output"] = {"large_columns": "once"}
     if f["credit"] != "default":

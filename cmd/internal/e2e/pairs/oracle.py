@@ -5,6 +5,7 @@ import check_credit
 import check_episode
 import check_hints
 import check_manager
+import check_memory
 import check_questions
 import check_search
 import check_segments
@@ -38,6 +39,8 @@ def check_rollouts(found: Findings, run: Run, record: list[Sampled]) -> None:
 
 def check(found: Findings, run: Run, record: list[Sampled]) -> None:
     check_rollouts(found, run, record)
+    if run.job.remembers:
+        check_memory.check(found, run)
     for tree in run.trees:
         check_search.check_tree(found.at(tree[0].place), run.job, tree, record)
         check_questions.count_replays(found, tree)

@@ -58,6 +58,7 @@ EVENTS = [
     "get_reward beside step",
     "guided notes as a message",
     "guided notes as a result",
+    "groups with a memory",
     "hinted replies",
     "jobs with objects",
     "kills",

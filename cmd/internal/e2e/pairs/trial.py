@@ -203,8 +203,9 @@ class Trial(ExitStack):
             has_objects = not address and self.seed % 3 > 0
             self.found.met["jobs with objects"] += has_objects
             written = with_objects(self.job.keys) if has_objects else "job.yaml"
+            staleness = 0 if self.job.remembers else 1
             job = stack.enter_context(
-                focus_rollouts.Job(written, out="run", max_staleness=1, program=FOCUS, listen=address)
+                focus_rollouts.Job(written, out="run", max_staleness=staleness, program=FOCUS, listen=address)
             )
             watchdog = threading.Timer(HUNG_AFTER, job.close)
             watchdog.start()
@@ -231,7 +232,7 @@ class Trial(ExitStack):
             for name in self.job.sources
             for line in Path(f"{name}.jsonl").read_text().splitlines()
         ]
-        if self.features["start"] != "no" or self.features["credit"] == "python":
+        if self.features["start"] != "no" or self.features["credit"] == "python" or self.job.remembers:
             try:
                 job.play([tasks[0][0]], source=tasks[0][1], across_updates=True)
             except focus_rollouts.JobError as error:

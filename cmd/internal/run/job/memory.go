@@ -1,9 +1,8 @@
 package job
 
 import (
-	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,7 +22,7 @@ const maxDeferred = 1024
 // memoryFeed gives the engine its tasks, and remembers the earlier groups of each task. With that it leaves tasks with
 // zero variance out of some epochs, moves the starts of a reverse curriculum, and keeps the state of each task and the
 // numbers that the searches share. A group begins only after the groups that it depends on were written, so the run
-// does not depend on timing. The memory is not stored: a resumed run rebuilds it from its training sequences.
+// does not depend on timing. A resumed run rebuilds the memory from the outcomes of its groups.
 type memoryFeed struct {
 	*feed
 	rested *atomic.Int64
@@ -66,14 +65,24 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 	if !shares && !slices.ContainsFunc(f.order.Sources(), dependsOnEarlierGroups) {
 		return f, nil
 	}
-	run, err := dataset.Read(r.Out)
+	before, err := r.live.Sources.storedOutcomes(r.Out, func() bool {
+		select {
+		case <-r.Stop:
+			return true
+		default:
+			return ctx.Err() != nil
+		}
+	})
+	if errors.Is(err, errStopped) {
+		return &listFeed{}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	r.memory = &memoryFeed{
 		feed:       f,
 		rested:     &r.rested,
-		before:     map[rollout.TreeID]Outcome{},
+		before:     before,
 		ended:      make(chan struct{}, 1),
 		memory:     f.order.Memory(),
 		starts:     starts.Known{}.Clone(),
@@ -86,77 +95,12 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 	if shares {
 		r.memory.shared = &shared.Lagged{}
 	}
-	var last *dataset.Sample
-	for s, err := range run.Samples() {
-		if err != nil {
-			return nil, fmt.Errorf("read which tasks had zero variance: %w", err)
-		}
-		select {
-		case <-ctx.Done():
-			return &listFeed{}, nil
-		case <-r.Stop:
-			return &listFeed{}, nil
-		default:
-		}
-		if last != nil && last.TreeID != s.TreeID {
-			r.memory.endGroup(last)
-		}
-		r.memory.before[s.TreeID] = outcomeWithRow(r.memory.before[s.TreeID], s, r.live.Sources.startOf(s.Info.Task.Source))
-		last = s
-	}
 	return r.memory, nil
-}
-
-// endGroup completes the outcome of a stored group, given the last training sequence of that group.
-func (m *memoryFeed) endGroup(last *dataset.Sample) {
-	o := m.before[last.TreeID]
-	o.Start = o.Start.Complete(m.sources.startOf(last.Info.Task.Source))
-	m.before[last.TreeID] = o
 }
 
 // dependsOnEarlierGroups reports whether the earlier groups of a task decide if and how the source plays that task
 // again.
 func dependsOnEarlierGroups(s order.Source) bool { return s.MaxRest > 0 || s.Starts || s.Credits }
-
-// Outcome is what the job remembers of a group for the later epochs of its task.
-type Outcome struct {
-	order.Outcome
-	Start starts.Result
-	// CreditState is the new state of the task. It is empty if the group has not changed that state.
-	CreditState string
-	// Additions has what the search has added to the numbers that all tasks share.
-	Additions []dataset.SharedAddition
-}
-
-// Learn moves the start of the task in the reverse curriculum, and returns what the order of tasks must know of the
-// group. A task whose start has moved is not left out of later epochs, even if its group had zero variance.
-func (o Outcome) Learn(v starts.Visit) order.Outcome {
-	moved := v.Learn(o.Start)
-	return order.Outcome{Scored: o.Scored, Flat: o.Flat && !moved}
-}
-
-// OutcomeOf computes the [Outcome] of a group from its training sequences.
-func (ss Sources) OutcomeOf(g engine.Group) (o Outcome) {
-	start := ss.startOf(g.Task.Source)
-	for _, s := range g.Rows.Samples {
-		o = outcomeWithRow(o, s, start)
-	}
-	return o
-}
-
-func outcomeWithRow(o Outcome, s *dataset.Sample, start starts.Config) Outcome {
-	o.Start = o.Start.With(s, start)
-	o.CreditState = cmp.Or(o.CreditState, s.Info.CreditState)
-	o.Additions = append(o.Additions, s.Info.SharedAdditions...)
-	// A rollout with a fold has several training sequences, and counts once. Probes and rollouts that the advantage
-	// estimator leaves out are not trained, so they do not show whether the task teaches anything.
-	trained := s.Kind != dataset.KindProbe && s.Info.Invalid != dataset.InvalidOverlong && s.Info.Invalid != dataset.InvalidMasked
-	if s.IsLastRow && s.RolloutReward() != nil && trained {
-		o.Scored++
-		o.Flat = s.Info.ZeroSpread
-	}
-	return o
-}
 
 func (m *memoryFeed) Next(ctx context.Context) (rollout.Task, error) {
 	for ctx.Err() == nil {
@@ -286,8 +230,8 @@ func (m *memoryFeed) memoryOf(t rollout.Task) engine.Memory {
 
 // wrote adds a group to the memory before the group is safely on disk. Groups reach the disk in the order in which they
 // are written, so no group survives a crash without the earlier groups that it depends on.
-func (m *memoryFeed) wrote(g engine.Group) {
-	m.finish(g.Task.Key(), func(p startedTask) { m.learn(p, m.sources.OutcomeOf(g)) })
+func (m *memoryFeed) wrote(key rollout.TaskID, o Outcome) {
+	m.finish(key, func(p startedTask) { m.learn(p, o) })
 }
 
 func (m *memoryFeed) Done(key rollout.TaskID, err error) {

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,9 @@ import (
 	"os"
 
 	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/order"
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/shared"
 	"focus/cmd/internal/run/starts"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
@@ -65,6 +68,13 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 	defer func() { err = errors.Join(err, log.Close()) }()
 	log.SameEnv = true
 	c := l.engine(log, tally.TotalsFrom(tally.Tally{}))
+	if l.Algorithm.SearchMemory().IsUsed() {
+		memory, err := l.Schedule.memoryOf(row.TreeID)
+		if err != nil {
+			return end, err
+		}
+		c.Memory = func(rollout.Task) engine.Memory { return memory }
+	}
 	played := &listSink{}
 	runErr := engine.Run(ctx, c, &listFeed{[]rollout.Task{task}}, played)
 	for _, g := range *played {
@@ -82,10 +92,10 @@ func (sc *Schedule) taskOf(row *dataset.Sample) (rollout.Task, error) {
 	picks := sc.Order()
 	for range sc.Planned {
 		p := picks.Next()
-		s := sc.sources[p.Source]
-		if key, ok := s.keyOnly(p.Row, p.Epoch); ok && sc.plan.seed().Tree(key) != row.TreeID {
+		if sc.treeOf(p) != row.TreeID {
 			continue
 		}
+		s := sc.sources[p.Source]
 		t, err := s.task(p.Row, p.Epoch)
 		if err != nil || sc.plan.seed().Tree(t) != row.TreeID {
 			continue
@@ -106,6 +116,45 @@ func (sc *Schedule) taskOf(row *dataset.Sample) (rollout.Task, error) {
 		return t, nil
 	}
 	return rollout.Task{}, fmt.Errorf("the job no longer has task %s: its dataset has changed", row.TaskID)
+}
+
+// memoryOf returns what the earlier groups of the run had left for one of its trees. Without it, the search would grow
+// another tree.
+func (sc *Schedule) memoryOf(tree rollout.TreeID) (m engine.Memory, err error) {
+	written, err := sc.sources.storedOutcomes(sc.plan.reused.dir, func() bool { return false })
+	if err != nil {
+		return m, err
+	}
+	var earlier []Outcome
+	states := map[order.Place]string{}
+	picks := sc.Order()
+	for position := range sc.Planned {
+		p := picks.Next()
+		id := sc.treeOf(p)
+		if id == tree {
+			for _, o := range earlier[:shared.Visible(position)] {
+				m.Shared = m.Shared.With(o.Additions)
+			}
+			m.State = states[p.Place()]
+			break
+		}
+		earlier = append(earlier, written[id])
+		states[p.Place()] = cmp.Or(written[id].CreditState, states[p.Place()])
+	}
+	return m, nil
+}
+
+// treeOf returns the id of a pick's tree, or "" if its row cannot be read.
+func (sc *Schedule) treeOf(p order.Pick) rollout.TreeID {
+	s := sc.sources[p.Source]
+	if key, ok := s.keyOnly(p.Row, p.Epoch); ok {
+		return sc.plan.seed().Tree(key)
+	}
+	t, err := s.task(p.Row, p.Epoch)
+	if err != nil {
+		return ""
+	}
+	return sc.plan.seed().Tree(t)
 }
 
 // ownStart returns the prefix of a group that began within an earlier success of its own task, as tasks.start.own

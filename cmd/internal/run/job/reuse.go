@@ -102,6 +102,9 @@ func (r *reused) compare(l *Live) error {
 	if l.Schedule.Order().Remembers() && !r.replay {
 		r.news = append(r.news, "the memory of tasks reads rewards")
 	}
+	if l.Algorithm.SearchMemory().State && l.Algorithm.CreditKeepsState() && !r.replay {
+		r.news = append(r.news, "the search reads the state of the advantage estimator")
+	}
 	if slices.ContainsFunc(l.Sources, func(s *Source) bool { return s.Plan.Config.Tasks.Start.On() }) {
 		r.news = append(r.news, "the starts of tasks depend on rewards")
 	}

@@ -50,6 +50,15 @@ func (r *running) Write(g engine.Group) error {
 		plan.Warnings.Warn(notice.ColumnsRepeat, copiesWarning(g.Rows.Samples))
 	}
 	r.warnOfReplies(g.Rows.Samples)
+	var outcome Outcome
+	if r.memory != nil {
+		outcome = r.live.Sources.OutcomeOf(g)
+		text, err := json.Marshal(outcome)
+		if err != nil {
+			return err
+		}
+		g.Rows.Outcome = text
+	}
 	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
 	}
@@ -60,7 +69,7 @@ func (r *running) Write(g engine.Group) error {
 		r.constantRewards.Add(g)
 	}
 	if r.memory != nil {
-		r.memory.wrote(g)
+		r.memory.wrote(g.Task.Key(), outcome)
 	}
 	return r.nameUnreproduced(g)
 }

@@ -16,6 +16,9 @@ const maxStateBytes = 1 << 16
 // share.
 type SearchMemory struct{ State, Shared bool }
 
+// IsUsed reports whether the search reads either.
+func (m SearchMemory) IsUsed() bool { return m.State || m.Shared }
+
 // stateKey names the part of a task's state that a search gets; see [creditCall].states.
 type stateKey string
 

@@ -157,7 +157,7 @@ func (p *planner) newDialogue(with engine.Access) (*dialogue, error) {
 	// t.random gets a seed of its own, or it would give the same numbers as Python's module random.
 	input := searchInput{Row: rowOf(task), Seed: rollout.DeriveSeed("t.random", seedText), Rewards: p.ReadsRewards(), Rehearsal: p.isRehearsal}
 	given := []string{seedText, digestOf(input.Row)}
-	if p.memory != (SearchMemory{}) {
+	if p.memory.IsUsed() {
 		remembered, err := p.addMemory(&input, with.Memory)
 		if err != nil {
 			return nil, err

@@ -66,6 +66,9 @@ func (s *Session) checkAcrossUpdates(source string) error {
 	if s.run.Algorithm.CreditKeepsState() {
 		return errors.New("across_updates: the advantage estimator keeps a state, which cannot follow the trainer's checkpoints while groups are open: use an estimator without a state, or train synchronously")
 	}
+	if s.run.Algorithm.SearchMemory().IsUsed() {
+		return errors.New("across_updates: the search has a memory, `state` or `shared`, which cannot follow the trainer's checkpoints while groups are open: use a search without one, or train synchronously")
+	}
 	for _, of := range s.run.Sources {
 		if of.Plan.Source == source && of.Plan.Config.Tasks.Start.On() {
 			return errors.New("across_updates: tasks.start moves the start of each task, which cannot follow the trainer's checkpoints while groups are open: remove tasks.start, or train synchronously")

@@ -103,6 +103,7 @@ func (s *Session) Batch(ctx context.Context, n int) (*Batch, error) {
 	s.lastSize.Store(int64(n))
 	s.change(func() {
 		from = s.schedule
+		from.shared.beginBatch("")
 		from.awaited += n
 		from.batchSize = n
 	})
@@ -230,6 +231,7 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 	var pending []pendingTask
 	taken := treesOf(groups)
 	visits := creditVisitsOf(groups)
+	takeBackAdditions := groups[0].shared.of.deliver(groups)
 	b.Lost = func() {
 		s.change(func() {
 			for _, tree := range taken {
@@ -237,6 +239,7 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 			}
 			from.giveBack(pending)
 			s.discardCreditVisits(visits)
+			takeBackAdditions()
 			from.delivered = max(0, from.delivered-len(pending))
 			pending = nil // a second call must not requeue them again
 		})

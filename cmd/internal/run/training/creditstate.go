@@ -13,7 +13,7 @@ import (
 	"focus/rollout"
 )
 
-// creditStates has what the credit keeps for each task, by [starts.NameOf].
+// creditStates has what the search and the credit keep for each task, by [starts.NameOf].
 type creditStates struct {
 	// settled has the states after the groups that were delivered or taught nothing. A checkpoint gets these, because
 	// the other groups are played again after it.
@@ -170,6 +170,7 @@ func (s *Session) memoryOf(t rollout.Task) (m engine.Memory) {
 	if g == nil {
 		return m
 	}
+	m.Shared = g.shared.seen
 	if g.credit != nil {
 		m.State = g.credit.before
 	}

@@ -134,6 +134,7 @@ func (s *Session) Took(finished engine.Group) error {
 			// is not requeued, since it would likely end the same way. Its place goes to the next task of its source.
 			s.schedule.remove(g)
 			s.schedule.memory.note(g)
+			s.schedule.shared.drop(g)
 			s.batchErr = cmp.Or(s.batchErr, s.dropped.addUntrainable(r, s.schedule.batchSize))
 		default:
 			// The group stays in the schedule, where a batch finds it.

@@ -96,7 +96,13 @@ func (s *Session) playRows(ctx context.Context, c *call, source string, rows []j
 	for i, t := range tasks {
 		groups[i] = &group{call: c, task: t}
 	}
-	s.change(func() { s.trainerQueue = append(s.trainerQueue, groups...) })
+	s.change(func() {
+		s.schedule.shared.beginBatch(source)
+		for _, g := range groups {
+			g.shared = s.schedule.shared.visit()
+		}
+		s.trainerQueue = append(s.trainerQueue, groups...)
+	})
 	<-c.ctx.Done()
 	if context.Cause(c.ctx) != errFinished {
 		s.change(func() { s.discardCreditVisits(creditVisitsOf(groups)) })

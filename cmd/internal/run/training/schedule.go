@@ -29,8 +29,9 @@ type group struct {
 	// start is where the group begins. It refers to the starts of the schedule that has admitted the group,
 	// so a group that ends after a rollback cannot move the restored starts.
 	start starts.Visit
-	// credit refers to that schedule too.
+	// credit and shared refer to that schedule too.
 	credit *creditVisit
+	shared sharedVisit
 	// rolledBack says that a state was loaded while the group played.
 	rolledBack bool
 }
@@ -51,6 +52,7 @@ type schedule struct {
 	supply
 	starts  starts.Known
 	credits *creditStates
+	shared  sharedValues
 	// groups are admitted and not delivered, the oldest first.
 	groups []*group
 	// awaited is the number of groups that the trainer waits for, over all its ranks.
@@ -92,7 +94,7 @@ func (s *schedule) admit() (g *group, first bool) {
 		// next finds nothing if all remaining tasks of the source rest. It has used them up then, so the
 		// next round does not name this source again.
 		if t, first, ok := s.next(source); ok {
-			g = &group{pendingTask: t, admittedAt: s.updates}
+			g = &group{pendingTask: t, admittedAt: s.updates, shared: s.shared.visit()}
 			s.groups = append(s.groups, g)
 			return g, first
 		}
@@ -187,6 +189,7 @@ func (s *schedule) wouldStrand(batch, rest []*group) bool {
 // update counts new weights, and returns the groups that are too old now.
 func (s *schedule) update() []*group {
 	s.updates++
+	s.shared.publish()
 	// Two updates without a batch between them say nothing about the pace, so the last one stays.
 	s.deliveredBefore = cmp.Or(s.delivered, s.deliveredBefore)
 	s.delivered = 0

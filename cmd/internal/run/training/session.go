@@ -182,6 +182,9 @@ func (s *Session) End(err error) {
 
 // Begin implements [job.Driver].
 func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) error {
+	if s.cfg.MaxStaleness > 0 && run.Algorithm.SearchMemory().Shared {
+		return errors.New("max_staleness: the search reads `shared`, and timing would decide what a group sees that begins ahead of its batch: set max_staleness to 0")
+	}
 	life, err := nextLife(run)
 	if err != nil {
 		return err
@@ -225,6 +228,8 @@ type Description struct {
 	Policy   policy.Description `json:"policy"`
 	// Objects says that code of the job runs in the Python process that has started it.
 	Objects bool `json:"objects,omitempty"`
+	// SearchRemembers says that the search writes to the state of the job.
+	SearchRemembers bool `json:"search_remembers,omitempty"`
 	// LogFormat is json if the trainer should print its warnings about the job as JSON too.
 	LogFormat string `json:"log_format,omitempty"`
 }
@@ -237,7 +242,7 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 			Dir: r.Dir, Tasks: r.Schedule.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version,
 			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.ContextKinds(),
 			Rollouts: r.Algorithm.Strategy.Rollouts, Branches: r.Algorithm.Strategy.Inner(), Policy: r.Model.Can.Description, Objects: r.Plan.Caller != nil,
-			LogFormat: string(c.Run.LogFormat),
+			LogFormat: string(c.Run.LogFormat), SearchRemembers: r.Algorithm.SearchMemory().IsUsed(),
 		}
 		return true
 	})

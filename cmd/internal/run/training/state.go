@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/order"
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/shared"
 	"focus/cmd/internal/run/starts"
 	"focus/dataset"
 	"focus/rollout"
@@ -41,8 +42,11 @@ type State struct {
 	Sources [][2]int `json:"sources,omitempty"`
 	// Last is a tree of the last batch. By it the run knows which steps a return to this state rolls back.
 	Last rollout.TreeID `json:"last,omitempty"`
-	// CreditStates has what the credit keeps for each task. Each is JSON in a text, so that a checkpoint cannot change it.
+	// CreditStates has what the search and the credit keep for each task. Each is JSON in a text, so that a checkpoint
+	// cannot change it.
 	CreditStates map[string]string `json:"credit_states,omitempty"`
+	// Shared has the numbers that the searches of all tasks share.
+	Shared shared.Values `json:"shared,omitempty"`
 	starts.Known
 }
 
@@ -57,7 +61,7 @@ func (s *Session) State() (State, error) {
 	st := State{
 		Format: stateFormat, Tasks: s.run.TasksHash, Position: at.position, Pending: [][3]int{},
 		Life: s.life.Number, Updates: at.updates, Weights: s.weights.Weights,
-		Memory: at.memory.entries(), Last: s.lastTree, Known: at.starts.Clone(),
+		Memory: at.memory.entries(), Last: s.lastTree, Known: at.starts.Clone(), Shared: at.shared.saved(),
 	}
 	if len(at.credits.settled) > 0 {
 		st.CreditStates = maps.Clone(at.credits.settled)
@@ -146,6 +150,9 @@ func (s *Session) scheduleAt(st State) (*schedule, error) {
 	at := s.newSchedule()
 	at.updates = st.Updates
 	at.starts = st.Clone()
+	if s.run.Algorithm.SearchMemory().Shared {
+		at.shared.visible = maps.Clone(st.Shared)
+	}
 	if err := cmp.Or(at.seek(st), st.Check(), at.credits.load(st.CreditStates)); err != nil {
 		return nil, err
 	}

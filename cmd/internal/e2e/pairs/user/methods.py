@@ -8,7 +8,7 @@ import plans
 from focus_rollouts.context import IncompleteCompactionError
 from focus_rollouts.scoring import Node as Scored
 from focus_rollouts.scoring import Rollout, Segment, TooLongError, Turn, score
-from focus_rollouts.search import Node, Tree
+from focus_rollouts.search import Node, Shared, Tree
 
 reads_rewards = True
 planned_rollouts = 4
@@ -50,9 +50,17 @@ async def review(t: Tree, path: list[Node], begin: str) -> str:
         return ""
 
 
-async def search(t: Tree, begin: str, say: list[dict[str, str]]) -> Node:
-    """Branches two rollouts at their least likely steps. If the first has not solved the task, it gets two rivals."""
+async def search(
+    t: Tree, begin: str, say: list[dict[str, str]], state: dict[str, float] | None, shared: Shared | None
+) -> Node:
+    """Branches two rollouts at their least likely steps. If the first has not solved the task, it gets two rivals.
+
+    A job without a memory passes None for `state` and `shared` in its `args`.
+    """
     paths = await t.expand([t.root] * 2)
+    if state is not None and shared is not None:
+        state.update(visits=state.get("visits", 0) + 1, saw=shared["groups"])
+        shared.add("groups", 1)
     starts = await asyncio.gather(*(least_likely([t.root, *path[:-1]]) for path in paths))
     await asyncio.gather(*(in_two_rounds(t, start) for start in starts))
     *inner, end = paths[0]
