@@ -25,6 +25,8 @@ JOB = {
     "sampling": {"temperature": 2},
     "agent": {"max_tokens": 4},
     "python": {"workers": 1},
+    # Also in the check at the start, the estimator finds what the search has written.
+    "warnings": {"rehearsal-failed": "error"},
 }
 # The size of a group depends on both memories, so the digest shows a wrong one.
 OWN = """

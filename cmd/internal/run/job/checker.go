@@ -81,9 +81,9 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 }
 
 // rehearseCredit tries an advantage estimator in Python on made-up groups that have the shape and the rewards of a
-// source's groups.
-func (ck sourceChecker) rehearseCredit(ctx context.Context, from *Source) error {
-	r := method.Rehearsal{Task: from.first, Rollouts: cmp.Or(ck.algorithm.Strategy.Rollouts, 8), Turns: 3, Valued: ck.algorithm.Values.valuesEveryNode()}
+// source's groups. state is what the search has left in its own check.
+func (ck sourceChecker) rehearseCredit(ctx context.Context, from *Source, state string) error {
+	r := method.Rehearsal{Task: from.first, Rollouts: cmp.Or(ck.algorithm.Strategy.Rollouts, 8), Turns: 3, Valued: ck.algorithm.Values.valuesEveryNode(), State: state}
 	if from.Single {
 		r.Turns = 1
 	}

@@ -42,28 +42,29 @@ func (ck sourceChecker) fitSearchToRewards(from *Source) error {
 }
 
 // checkOwnSearch tries a search that the user has written as one function on a made-up tree. It refuses the search if
-// the function fails there, or if search.budget is too small for it.
-func (ck sourceChecker) checkOwnSearch(ctx context.Context, from *Source) error {
+// the function fails there, or if search.budget is too small for it. It returns the state that the search has left.
+func (ck sourceChecker) checkOwnSearch(ctx context.Context, from *Source) (state string, _ error) {
 	own := method.OwnSearchOf(ck.algorithm.Strategy)
 	if own == nil {
-		return nil
+		return "", nil
 	}
 	s, err := search.New(search.NewTree("", from.first), ck.algorithm.Strategy, search.Config{Bound: from.Bound, SparesAll: true})
 	if err != nil {
-		return err
+		return "", err
 	}
-	if err := own.Rehearse(ctx, from.Player, s, ck.algorithm.madeUpStart(from)); err != nil {
-		return err
+	state, err = own.Rehearse(ctx, from.Player, s, ck.algorithm.madeUpStart(from))
+	if err != nil {
+		return "", err
 	}
 	for n := range s.Tree().Nodes() {
 		if h := n.Expansion.Hint; h != nil && h.Begin != "" && !ck.model.Can.ExactTokens {
-			return fmt.Errorf("t.expand: begin: %w", giventext.ErrNoTokenIDs)
+			return "", fmt.Errorf("t.expand: begin: %w", giventext.ErrNoTokenIDs)
 		}
 	}
 	if err := ck.algorithm.checkLots(s.Tree()); err != nil {
-		return err
+		return "", err
 	}
-	return checkNotStarved(s)
+	return state, checkNotStarved(s)
 }
 
 // checkLots returns an error if a search has drawn a lot in a made-up tree, and the job's estimator refuses lots. A

@@ -236,11 +236,12 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	if err := l.checker.affords(s); err != nil {
 		return c.Search.Under(err)
 	}
-	if err := l.checker.checkOwnSearch(ctx, s); err != nil {
+	madeUpState, err := l.checker.checkOwnSearch(ctx, s)
+	if err != nil {
 		return c.Search.Under(err)
 	}
 	s.RootWeight = l.Algorithm.rootWeight(ctx, s, l.Plan.rootWeights)
-	if err := l.checker.rehearseCredit(ctx, s); err != nil {
+	if err := l.checker.rehearseCredit(ctx, s, madeUpState); err != nil {
 		return err
 	}
 	return s.Plan.asUnchecked(l.checker.rehearse(ctx, s))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 
 	"focus/cmd/internal/run/engine"
 	"focus/internal/opening"
@@ -77,10 +78,16 @@ func hasAgentScores(t *search.Tree) bool {
 // RehearseCredit calls each Python estimator on two made-up groups of a task, as a check at the start. In the second
 // group all rewards are equal, because a division by their standard deviation is the commonest mistake.
 func RehearseCredit(ctx context.Context, m credit.Method, r Rehearsal) error {
-	for _, e := range estimatorsIn(m) {
+	states, err := partsOfState(r.State)
+	if err != nil {
+		return err
+	}
+	for term, e := range estimatorsIn(m) {
 		for worst, name := range []string{"a made-up group", "a made-up group with equal rewards"} {
 			asks := &scores{function: e.function, with: engine.Access{Task: &r.Task}, isRehearsal: true}
-			err := e.score(ctx, asks, r.group(float64(worst)), &scorerResult{})
+			group := r.group(float64(worst))
+			group.episodes.State = states[strconv.Itoa(term)]
+			err := e.score(ctx, asks, group, &scorerResult{})
 			if err := e.afterRehearsal(err, name, "A group in which that happens is not trained"); err != nil {
 				return err
 			}
@@ -96,6 +103,8 @@ type Rehearsal struct {
 	// Rewards has the names of the job's rewards, and Valued says that the job has a value model.
 	Rewards []string
 	Valued  bool
+	// State is what the search has written on made-up turns. An estimator may rely on it, as on the search's plan.
+	State string
 }
 
 // group returns a made-up group whose rollouts alternate between the rewards 1 and worst.

@@ -56,7 +56,7 @@ func (s *funcSearch) Memory() SearchMemory {
 	return SearchMemory{State: s.own.UsesState, Shared: s.own.UsesShared}
 }
 
-func (s *funcSearch) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
+func (s *funcSearch) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (string, error) {
 	return s.rehearseSearch(ctx, player, tree, start)
 }
 

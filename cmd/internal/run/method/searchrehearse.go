@@ -27,8 +27,8 @@ type OwnSearch interface {
 	// ShareState gives the search the same state of each task as the estimator m. Call it before the first tree.
 	ShareState(m credit.Method)
 	// Rehearse checks the search at the start: it runs the first rounds with made-up turns after start. tree must be a
-	// new search of this allocator.
-	Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error
+	// new search of this allocator. It returns the state of the task that the search has left.
+	Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (state string, err error)
 }
 
 // OwnSearchOf returns the search of a strategy if a user has written it as one function, and else nil.
@@ -41,13 +41,18 @@ func OwnSearchOf(s search.Strategy) OwnSearch {
 }
 
 // Rehearse implements [OwnSearch].
-func (s *Search) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
+func (s *Search) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (string, error) {
 	return s.rehearseSearch(ctx, player, tree, start)
 }
 
-func (f *function) rehearseSearch(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) error {
+func (f *function) rehearseSearch(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (string, error) {
+	p, isFunction := tree.Waiting().(rehearser)
 	err := madeUpPlay{player: player, start: start, turns: rehearsedTurns, rounds: rehearsedRounds}.grow(ctx, tree)
-	return f.afterRehearsal(err, "made-up turns", "A task in which that happens is not trained")
+	var written engine.Written
+	if isFunction {
+		written, _ = p.Written() // if the made-up turns have caused an error, the estimator is tried with an empty state
+	}
+	return written.State, f.afterRehearsal(err, "made-up turns", "A task in which that happens is not trained")
 }
 
 // rehearser runs an [OwnSearch] on one tree, and can be switched to made-up answers for the check at the start.
@@ -55,6 +60,7 @@ type rehearser interface {
 	beginRehearsal()
 	Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error)
 	Close()
+	Written() (engine.Written, error)
 }
 
 // GrowInFull runs a new search, in Python or in Go, with made-up rollouts that are as long as the agent loop allows. If
