@@ -6,7 +6,7 @@ var (
 		"focus has guessed from the code of a context manager or a search how to call it, and the guess can change training sequences.",
 		"Add the declaration that the warning names.")
 	StateValues = define("state-values",
-		"The state of a context manager or an estimator has a value whose class is not stored, such as a `Counter` or a member of an enum.",
+		"The state of a context manager, a search or an estimator has a value whose class is not stored, such as a `Counter` or a member of an enum.",
 		"Store the plain value, as in `dict(counts)`, and convert it where you read it.")
 	MethodIgnored = define("method-ignored",
 		"A part of a context manager or a search has no effect, or its effect is probably not what you meant.",

@@ -58,13 +58,17 @@ class Node:
 class Shared(Mapping[str, float]):
     """What a search gets in a parameter `shared`: the numbers that earlier groups of any task have added.
 
-    It is read-only, and a missing name reads as 0.0.
+    It is read-only, and a missing name reads as 0.0. In the check at the start, it is empty.
     """
 
     @abstractmethod
     def add(self, name: str, amount: float, keep: float = 1.0) -> None:
         """Changes a number for later groups: its value becomes `keep * value + amount`. This group sees no change.
 
+        A search may call it 4,096 times. The calls count also if the budget ends the search.
+
+        name: A text of at most 128 bytes. A new name is refused if there are 1,024.
+        amount: A finite number within ±1e20.
         keep: From 0 to 1. With less than 1, the number forgets. With 0, it is set.
         """
 
