@@ -80,7 +80,9 @@ class Adapter:
         memory = Memory(self.remembers, given, definition_of(self.search))
 
         def report() -> SearchReport:
-            self.unshared.check(self.search, "Keep the data of a search in local variables, or in a parameter `state` or `shared`")
+            self.unshared.check(
+                self.search, "Keep the data of a search in local variables, or in a parameter `state` or `shared`"
+            )
             news = tree.report()
             memory.add_writes(news)
             return news
