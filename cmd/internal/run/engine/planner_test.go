@@ -70,6 +70,8 @@ func (*ownSearch) LeftBehind() []*search.Node { return nil }
 func (*ownSearch) Finish()                    {}
 func (*ownSearch) Close()                     {}
 
+func (*ownSearch) Written() (engine.Written, error) { return engine.Written{}, nil }
+
 func TestASearchOfTheUserGivesItsWholeTreeOrNoRow(t *testing.T) {
 	const free = throttle.MaxFreeRetries
 	for _, c := range []struct {
