@@ -264,3 +264,5 @@ func (*chains) ReadOutcomes() bool           { return false }
 func (*chains) Hindsight() bool              { return false }
 func (*chains) Finish()                      {}
 func (*chains) Close()                       {}
+
+func (*chains) Written() (engine.Written, error) { return engine.Written{}, nil }
