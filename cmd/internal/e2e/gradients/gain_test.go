@@ -44,10 +44,7 @@ type rival struct {
 // BenchmarkGain gives the noise times the tokens of groups of 8 with rloo, divided by that of a method. Above 1, the
 // method wins. Each iteration is a job that begins with an empty memory. bench/gradients/README.md has the results.
 func BenchmarkGain(b *testing.B) {
-	for _, r := range []rival{
-		{name: "planned_fork", setting: plannedFork(b, "")},
-		{name: "pairs", setting: pairs(5, 4)},
-	} {
+	for _, r := range []rival{{name: "planned_fork", setting: plannedFork(b, "")}, stopsWrongMoves(b)} {
 		for _, f := range families() {
 			if r.stops && !f.seen {
 				continue
@@ -71,6 +68,13 @@ func BenchmarkGain(b *testing.B) {
 			})
 		}
 	}
+}
+
+// stopsWrongMoves is the roulette of the gallery, for which a rollout is lost once the environment has said so.
+func stopsWrongMoves(t testing.TB) rival {
+	const source = "\n\nasync def told(t):\n    await search(t, lost=lambda node: node.messages[-1]['content'] == %q)\n"
+	code := readPage(t, "examples/methods/roulette.py") + fmt.Sprintf(source, wrongMove)
+	return rival{name: "roulette", setting: inPython(groupSize, "told", code).with(rloo), stops: true}
 }
 
 func generated(e effort) float64 { return e.generated }
@@ -145,7 +149,7 @@ func (r rival) compare(t testing.TB, p pool, seed int) []comparison {
 	return results
 }
 
-// playPool runs a job with the default concurrency, on which the lag of a search's memory can depend.
+// playPool runs a job on the tasks of a pool.
 func (s setting) playPool(t testing.TB, p pool, seed int) *dataset.Run {
 	r := kinds.Builtin()
 	job.Register(&r.Policies, job.Kind{Name: "tabular"}, func(job.Deps, struct{}) (policy.Policy, error) {
@@ -232,6 +236,16 @@ func TestGroupsGainNothingOverThemselves(t *testing.T) {
 			assert.InDelta(t, 0, standardError, 1e-5, f.name)
 		}
 	}
+}
+
+func TestRouletteGainsWhereAFailureIsSeen(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	seen := family{make: evenRisks.playedOut, seen: true}
+	tasks := stopsWrongMoves(t).compare(t, seen.pool(100, 0), 0)
+	requireUnbiased(t, tasks)
+	ratio, _ := gain(tasks, generated)
+	assert.Greater(t, ratio, 1.3)
 }
 
 func TestEachGameOfAPoolHasTheMeanRewardThatWasDrawn(t *testing.T) {
