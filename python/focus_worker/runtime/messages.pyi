@@ -113,6 +113,7 @@ class Behaviors(TypedDict):
     null_replaces_default: NotRequired[bool]
     notes_request_cut_evenly: NotRequired[bool]
     masking_ends_plan: NotRequired[bool]
+    failed_leave_weight: NotRequired[bool]
 
 # env/python.columnAnswer, which Go reads.
 class ColumnAnswer(TypedDict):
