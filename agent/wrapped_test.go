@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
+	"focus/internal/legacy"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -86,6 +87,8 @@ func TestParallelQuestionsShareTheBudget(t *testing.T) {
 		{0, 40, 6, 6}, {2000, 40, 6, 6},
 		// The first reply has 43 ids, and 31 are kept for the last one. So 176 are left.
 		{250, 40, 3, 4}, {250, 9, 3, 6},
+		// Here 150 are left, which is just enough for three.
+		{220, 40, 3, 3},
 	} {
 		for _, order := range []contexts.Order{0, contexts.Parallel} {
 			synctest.Test(t, func(t *testing.T) {
@@ -403,4 +406,58 @@ func TestAWrapperThatCannotWorkIsRefused(t *testing.T) {
 		_, err := New(Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: m})
 		assert.ErrorContains(t, err, want)
 	}
+}
+
+func TestAFollowUpOfBuiltInNotesKeepsItsSeedAndPaysForThemOnce(t *testing.T) {
+	notes, err := contexts.NewSummarize(contexts.SummarizeConfig{})
+	require.NoError(t, err)
+	s := playOnce(t, Config{MaxRolloutTokens: 400}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		res, err := notes.Compact(ctx, *c)
+		require.NoError(t, err)
+		_, err = c.Ask(ctx, res.Turns, say("123456789"))
+		require.NoError(t, err)
+		_, err = c.Ask(ctx, res.Turns, say("x"))
+		return res, err
+	})
+	sampled := map[string]rollout.SamplingParams{}
+	for turn := range s.Turns() {
+		if turn.Tag == rollout.TagFold {
+			sampled[turn.Reply.Content] = turn.Sampling
+		}
+	}
+	assert.Equal(t, releasedSeed(s, "1"), sampled["123456789"].Seed)
+	assert.Equal(t, sampled["done"].MaxTokens-5, sampled["123456789"].MaxTokens)
+	assert.Equal(t, sampled["done"].MaxTokens-15, sampled["x"].MaxTokens)
+}
+
+func TestBuiltInNotesAtTheSameTimeHaveTheirOwnSeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		notes, err := contexts.NewSummarize(contexts.SummarizeConfig{})
+		require.NoError(t, err)
+		m := once{contexts.Base{Trigger: eachTurn{}}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+			var all sync.WaitGroup
+			for range 2 {
+				all.Go(func() { _, _ = notes.Compact(ctx, *c) })
+			}
+			all.Wait()
+			return contexts.Result{Unchanged: true}, nil
+		}}
+		_, seeds := askedIn(playTask(t, newAgent(t, Config{Policy: scripted.New(new(slowly).reply), Env: counting{tools: true}, Context: m})))
+		require.Len(t, seeds, 2)
+		assert.NotEqual(t, seeds[0], seeds[1])
+	})
+}
+
+func TestARunOfAnEarlierReleaseRecordsNoWrappedNotes(t *testing.T) {
+	notes, err := contexts.NewSummarize(contexts.SummarizeConfig{})
+	require.NoError(t, err)
+	cfg := Config{MaxRolloutTokens: 400, Legacy: legacy.Behaviors{UnrecordedQuestions: true}}
+	s := playOnce(t, cfg, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		first, _ := notes.Compact(ctx, *c)
+		_, _ = c.Ask(ctx, nil, say("a"))
+		second, err := notes.Compact(ctx, *c)
+		assert.Equal(t, first.Turns[0].Sampling, second.Turns[0].Sampling)
+		return contexts.Result{Messages: second.Messages}, err
+	})
+	assert.Zero(t, s.Tagged(rollout.TagFold))
 }

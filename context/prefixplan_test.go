@@ -505,3 +505,34 @@ func TestEachSampledTokenIsInTheRolloutOrReportedAsUnused(t *testing.T) {
 		})
 	}
 }
+
+// retrying asks up to three times for usable notes, and then keeps only the task. It returns no turn.
+type retrying struct{ contexts.Manager }
+
+func (m retrying) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
+	inner, _ := contexts.CompactorOf(m.Manager)
+	for range 3 {
+		if res, err := inner.Compact(ctx, c); err == nil {
+			return contexts.Result{Messages: res.Messages}, nil
+		}
+	}
+	return contexts.Result{Messages: c.Seed}, nil
+}
+
+func TestAWrapperOfPlannedNotesLosesNoneAndRetriesWithNewSeeds(t *testing.T) {
+	for _, unusable := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &pager{pages: 20, unusable: unusable}
+			a := r.agent(t, agent.Config{}, retrying{prefix(t, early())})
+			s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
+			require.NoError(t, err)
+			s = advance(t, a, s, func(s rollout.State) bool { return s.Compactions > 0 })
+			seeds := map[int64]bool{}
+			for _, turn := range foldTurns(s) {
+				seeds[turn.Sampling.Seed] = true
+			}
+			want := map[bool]int{false: 1, true: 3}[unusable]
+			require.Equal(t, []int{want, want, want}, []int{r.summaries, len(foldTurns(s)), len(seeds)})
+		})
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 
+	"focus/internal/embedded"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -74,43 +75,23 @@ func wrappedBy(part any) (inner []any) {
 	if wrapper, ok := part.(interface{ Unwrap() Manager }); ok {
 		inner = append(inner, asWrapped(wrapper.Unwrap()))
 	}
-	if v.Kind() != reflect.Struct {
-		return inner
-	}
-	if !v.CanAddr() {
-		original := v
-		v = reflect.New(v.Type()).Elem()
-		v.Set(original)
-	}
-	for field, value := range v.Fields() {
-		if !field.Anonymous {
-			continue
+	for _, field := range embedded.Fields(part) {
+		isInterface := field.Kind() == reflect.Interface
+		if field.Kind() == reflect.Struct {
+			// The struct is not copied, because a running rollout may change a counter in it.
+			field = field.Addr()
 		}
-		switch embedded := valueOf(value).(type) {
+		switch value := field.Interface().(type) {
 		case Manager:
-			if value.Kind() == reflect.Interface {
-				embedded = asWrapped(embedded)
+			if isInterface {
+				value = asWrapped(value)
 			}
-			inner = append(inner, embedded)
+			inner = append(inner, value)
 		case Compactor, Trigger:
-			inner = append(inner, embedded)
+			inner = append(inner, value)
 		}
 	}
 	return inner
-}
-
-// valueOf returns what an addressable field holds, also if it is not exported. It returns a pointer to a struct, and
-// no copy, because a running rollout may change a counter in it.
-func valueOf(field reflect.Value) any {
-	pointer := reflect.NewAt(field.Type(), field.Addr().UnsafePointer())
-	switch field.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		if field.IsNil() {
-			return nil
-		}
-		return pointer.Elem().Interface()
-	}
-	return pointer.Interface()
 }
 
 func isBuiltIn(t reflect.Type) bool { return t.PkgPath() == reflect.TypeFor[Base]().PkgPath() }

@@ -11,32 +11,35 @@ func Find[T, I any](part I) (found T, ok bool) {
 	if found, ok := any(part).(T); ok {
 		return found, true
 	}
-	return find[T](reflect.ValueOf(part), reflect.TypeFor[I]())
-}
-
-func find[T any](v reflect.Value, kind reflect.Type) (found T, ok bool) {
-	for v.Kind() == reflect.Interface || v.Kind() == reflect.Pointer {
-		v = v.Elem()
-	}
-	if v.Kind() != reflect.Struct {
-		return found, false
-	}
-	for i := range v.NumField() {
-		field := v.Type().Field(i)
-		if !field.Anonymous || !field.Type.Implements(kind) {
+	for _, field := range Fields(part) {
+		if !field.Type().Implements(reflect.TypeFor[I]()) {
 			continue
 		}
-		// The value of a field with an unexported type cannot be taken, but what it embeds in turn can.
-		inner := v.Field(i)
-		if inner.CanInterface() {
-			found, ok = inner.Interface().(T)
-		}
-		if !ok {
-			found, ok = find[T](inner, kind)
-		}
+		found, ok = Find[T](field.Interface().(I))
 		if ok {
 			break
 		}
 	}
 	return found, ok
+}
+
+// Fields returns the embedded fields of a struct, or of a pointer to one, except those that are nil. Each has an
+// address and can be read, also if its type is not exported.
+func Fields(part any) (fields []reflect.Value) {
+	v := reflect.Indirect(reflect.ValueOf(part))
+	if v.Kind() != reflect.Struct {
+		return nil
+	}
+	if !v.CanAddr() {
+		original := v
+		v = reflect.New(v.Type()).Elem()
+		v.Set(original)
+	}
+	for field, value := range v.Fields() {
+		canBeNil := value.Kind() == reflect.Pointer || value.Kind() == reflect.Interface
+		if field.Anonymous && (!canBeNil || !value.IsNil()) {
+			fields = append(fields, reflect.NewAt(field.Type, value.Addr().UnsafePointer()).Elem())
+		}
+	}
+	return fields
 }

@@ -12,6 +12,8 @@ import (
 
 type inner struct{ fmt.Stringer }
 
+type hidden interface{ fmt.Stringer }
+
 type named struct {
 	time.Month
 	other fmt.Stringer
@@ -28,6 +30,7 @@ func TestFind(t *testing.T) {
 		"the concrete type":             {struct{ time.Duration }{time.Second}, time.Second},
 		"an unexported type between":    {struct{ inner }{inner{time.Second}}, time.Second},
 		"an unexported pointer between": {struct{ *inner }{&inner{time.Second}}, time.Second},
+		"an unexported interface":       {struct{ hidden }{time.Second}, time.Second},
 		"a field with a name":           {named{other: time.Second}, 0},
 		"nothing inside":                {inner{}, 0},
 		"a nil pointer":                 {(*inner)(nil), 0},
