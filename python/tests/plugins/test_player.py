@@ -149,6 +149,23 @@ class PlayerTest(PluginTest):
         self.assertEqual(given(("train", 1)), [5])
         self.assertEqual(given(("train", 3)), [1])  # the step from version 2 was rolled back
 
+    def test_the_shared_numbers_of_a_search_follow_the_checkpoints_of_the_trainer(self):
+        own = self.dir / "own.py"
+        own.write_text("async def search(t, shared):\n    shared.add('n', 1)\n    await t.expand([t.root] * 2)\n")
+        self.job.write_text(json.dumps(json.loads(self.job.read_text()) | {"search": str(own)}))
+        file = JobFile(self.job)
+
+        def counts(*versions):
+            player = Player(file, self.dir / "focus")
+            self.addCleanup(player.close)
+            for version in versions:
+                job = player.job("train", file.training(Sampling(2, 4, 1, 1, None)), version, MODEL)
+                player.play(job, TASKS[:1])
+                yield job.state_dict()["shared"]["n"]
+
+        self.assertEqual(list(counts(0, 1, 2)), [1, 2, 3])
+        self.assertEqual(list(counts(2)), [3])  # the step from version 2 was rolled back
+
     def test_own_successes_follow_the_checkpoints_of_the_trainer(self):
         # Only the second rollout of a process succeeds from the root, which is the first branch of the search.
         wins = "float(self.steps == 8 and next(ENDED) > 0)"
