@@ -162,3 +162,26 @@ func TestADroppedGroupCountsOnceAndWithTheNextBatch(t *testing.T) {
 	v.beginBatch("")
 	require.Equal(t, shared.Values{"trail": trail(0, 2, 7)}, v.visible)
 }
+
+func TestBatchesOfTheJobAndOfTheTrainerSeeEachOther(t *testing.T) {
+	var v sharedValues
+	ofTrainer := func(task int, source string) []*group {
+		g := finishedGroup(&v, task)
+		g.call = &call{}
+		g.task.Source = source
+		return []*group{g}
+	}
+	v.deliver(ofTrainer(0, "a"))
+	lose := v.deliver(ofTrainer(9, "b"))
+	lose()
+	v.beginBatch("")
+	require.Equal(t, trail(0), v.visible["trail"])
+
+	early := finishedGroup(&v, 2)
+	early.Source = 1
+	late := finishedGroup(&v, 3)
+	late.Source = 1
+	v.deliver([]*group{late, early, finishedGroup(&v, 1)})
+	v.beginBatch("a")
+	require.Equal(t, trail(0, 1, 2, 3), v.visible["trail"])
+}
