@@ -72,6 +72,9 @@ func Of(s *rollout.State, decode Decode, tools []rollout.ToolSchema) Result {
 		discarded[t] = true
 	}
 	log := slices.Collect(s.Turns())
+	if len(s.Given) > 0 {
+		c.noteGiven(log[0].ContextVersion)
+	}
 	from := 0
 	for i, t := range log {
 		c.rememberTurn(t)
@@ -130,6 +133,16 @@ func (c *check) remember(messages ...rollout.Message) {
 func (c *check) say(text string) {
 	c.said[text] = true
 	c.material.add(text)
+}
+
+// noteGiven remembers the notes in a conversation that given turns have left. No turn of the rollout has those notes.
+func (c *check) noteGiven(version int) {
+	messages, _ := c.state.Conversation(version)
+	for _, m := range messages.All() {
+		if m.Summary {
+			c.material.add(m.Content)
+		}
+	}
 }
 
 func (c *check) note(text string) {
