@@ -330,7 +330,7 @@ func TestPythonSearchNamesItsMistakes(t *testing.T) {
 		require.NoError(t, err)
 		tree, err := search.New(search.NewTree("", rollout.Task{}), own.Strategy(), search.Config{})
 		require.NoError(t, err)
-		err = own.Rehearse(t.Context(), nil, tree, search.Checkpoint{})
+		_, err = own.Rehearse(t.Context(), nil, tree, search.Checkpoint{})
 		require.Regexp(t, "(?s)"+c.want, fmt.Sprint(err, warned.String()), c.code)
 	}
 }
