@@ -115,7 +115,8 @@ class CreditFold(CreditKeys, total=False):
     unfolded: float
     """Added to the reward of a task turn if its prompt is longer than `unfolded_tokens`, the rollout goes on and
     the context is not folded. Default −1. The paper uses −1 too, because there the model decides when to fold.
-    Use 0 if a trigger decides."""
+    Use 0 if a trigger decides. The authors also punish the earlier turns of a main thread that has grown too
+    long, as examples/methods/fold_grpo.py does."""
     unfolded_tokens: int
     """The prompt length, in tokens, above which `unfolded` applies. The paper uses half of the context length.
     Default 0: `unfolded` never applies."""

@@ -104,7 +104,8 @@ class SearchArpo(SearchKeys, total=False):
     size: int
     """The number of rollouts of a tree, also those that failed; M in the paper. Default 16."""
     vocabulary: int
-    """The number of token ids of the model, |V| in the paper. Default 1,152, as the embedded model."""
+    """The number of token ids of the model, |V| in the paper. It is not read from the model, so set it: for Qwen,
+    the default makes `weight` act 1.7 times as strongly. Default 1,152, as the embedded model."""
     weight: float | None
     """Says how much a higher entropy raises the probability of a branch, w in the paper. Default 4."""
 
