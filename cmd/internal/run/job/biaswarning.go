@@ -12,16 +12,13 @@ import (
 // get an unbiased gradient. risks counts the causes of bias in the groups so far. The result is empty if there is no
 // such reason.
 func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
-	var cause, cure, paper string
+	var cause, cure string
 	switch s := a.algorithm.Strategy; {
 	case a.algorithm.Estimate.distill.Only:
 		return "" // no advantage comes from a reward
 	case a.hasHindsight:
 		cause = fmt.Sprintf("search %q chooses its forks by what was sampled after them", s.Name)
 		cure = "use `search: pairs`, or plain groups with `credit: rloo`"
-		if a.lacksWeightsOfPaper() {
-			paper = ". For the weights of the search's paper, set credit.value: leaf-mean"
-		}
 	case s.OffAnchor():
 		cause = "search.proposal lets a trainer correct each token, but not the turns that follow it"
 		cure = "remove that key"
@@ -52,17 +49,7 @@ func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 	default:
 		return ""
 	}
-	return fmt.Sprintf("%s. A training can then make a better move rarer. For an unbiased gradient, %s; see `focus help reference/gradients`%s", cause, cure, paper)
-}
-
-// lacksWeightsOfPaper reports whether the authors of the search train one whole sequence for each rollout, while the
-// job divides a weight at each fork.
-func (a *advisor) lacksWeightsOfPaper() bool {
-	options := a.algorithm.Estimate.Options
-	if options != nil && options.Weighting == credit.LeafMean {
-		return false
-	}
-	return slices.Contains([]string{"tree-grpo", "treerl", "arpo", "treepo"}, a.algorithm.Strategy.Name)
+	return fmt.Sprintf("%s. A training can then make a better move rarer. For an unbiased gradient, %s; see `focus help reference/gradients`", cause, cure)
 }
 
 // choosesWithHindsight reports whether the search chooses its forks by what was sampled after them, in a way that can
