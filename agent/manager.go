@@ -41,6 +41,7 @@ type compactor struct {
 // These are single methods of a manager. A wrapper can have one of them without the others.
 type (
 	triggered       interface{ HasTrigger() bool }
+	unwrapper       interface{ Unwrap() contexts.Manager }
 	shouldCompacter interface {
 		ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool
 	}
@@ -80,10 +81,13 @@ func managerFault(m contexts.Manager) error {
 	_, embedsList := m.(interface{ Members() []contexts.Member })
 	list, wrapsList := contexts.As[*contexts.List](m)
 	if embedsList || wrapsList && slices.ContainsFunc(list.Members(), isCompactor) {
-		return fmt.Errorf("the context manager %T embeds a list: wrap the managers of that list, or combine it with them", m)
+		return fmt.Errorf("the context manager %T embeds a list, which Combine and WithoutStep make: wrap the managers of that list, or combine it with them", m)
 	}
 	if lacksPointer(m) {
 		return fmt.Errorf("the context manager %T has a method Compact with a pointer receiver: pass a pointer", m)
+	}
+	if w, ok := contexts.As[unwrapper](m); ok && contexts.Compacts(w.Unwrap()) && !contexts.Compacts(m) {
+		return fmt.Errorf("the context manager %T embeds a Base without a Trigger, which hides the trigger of the manager that it wraps: embed that manager instead", m)
 	}
 	_, compacts := contexts.CompactorOf(m)
 	if t, ok := contexts.As[triggered](m); ok && t.HasTrigger() && !compacts {

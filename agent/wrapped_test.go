@@ -392,11 +392,28 @@ func (*compactByPointer) Compact(context.Context, contexts.Compaction) (contexts
 	return contexts.Result{}, contexts.ErrDeclined
 }
 
+// besideBase has the ShouldCompact of its own Base, and every other ability of the manager that it holds.
+type besideBase struct {
+	contexts.Base
+	held contexts.Manager
+}
+
+func (m besideBase) Unwrap() contexts.Manager { return m.held }
+
+func TestAWrapperWithABaseNeedsATriggerOnlyIfItHidesOne(t *testing.T) {
+	due := contexts.Base{Trigger: contexts.Turns{}}
+	for _, m := range []besideBase{{due, contexts.KeepRecent{Base: due}}, {held: contexts.AppendOnly{}}, {}} {
+		_, err := New(Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: m})
+		assert.NoError(t, err)
+	}
+}
+
 func TestAWrapperThatCannotWorkIsRefused(t *testing.T) {
 	recent := contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.Turns{}}}
 	var missing *contexts.Summarize
 	for want, m := range map[string]contexts.Manager{
 		"pass a pointer":                   compactByPointer{recent},
+		"hides the trigger":                besideBase{held: recent},
 		"wrap the managers of that list":   struct{ contexts.Manager }{contexts.WithoutStep(recent)},
 		"is a literal, which has no tools": struct{ contexts.Manager }{&contexts.ContextTools{}},
 		"no Compact method":                struct{ contexts.Manager }{recent.Base},
