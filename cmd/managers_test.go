@@ -228,6 +228,9 @@ func TestAJobWarnsOfAResultWithoutTheTask(t *testing.T) {
 		"only in a second fold": {func(c contexts.Compaction) string {
 			return []string{task(c), "Nothing new."}[min(1, c.Rollout.Compactions)]
 		}, true},
+		"after a prompt of its own": {func(c contexts.Compaction) string {
+			return []string{"Your task is this. " + task(c), "Nothing new."}[min(1, c.Rollout.Compactions)]
+		}, true},
 	} {
 		j := talkJob(t)
 		j.Agent.MaxSteps = 6

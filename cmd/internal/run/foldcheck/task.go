@@ -24,8 +24,8 @@ func LostTask(s *rollout.State) bool {
 		if hasMessage(conversation, task) {
 			continue
 		}
-		// Only the first such conversation is read, because a reader of a long text has a thousand.
-		return !quotes(conversation, task)
+		// Only the first such conversation and the last one are read, because a reader of a long text has a thousand.
+		return !quotes(conversation, task) || !hasMessage(s.Messages, task) && !quotes(s.Messages, task)
 	}
 	return false
 }
