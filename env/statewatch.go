@@ -1,6 +1,7 @@
 package env
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"sync"
@@ -8,6 +9,7 @@ import (
 
 	"focus/env/internal/fingerprint"
 	"focus/internal/notice"
+	"focus/rollout"
 )
 
 // changeWatch finds out whether the tools of a [ToolEnv] change a state in place. Branches share their state, so they
@@ -59,6 +61,28 @@ func (w *changeWatch[S]) end(warnings *notice.Channel) {
 		w.isOn.Store(false)
 	}
 	w.state = nil
+}
+
+// open, answer and score call these functions of the user. Each may fill a cache that the watched state refers to.
+func (e *ToolEnv[S]) open(ctx context.Context, task rollout.Task) (S, []rollout.Message, error) {
+	if e.changes.begin(nil) {
+		defer e.changes.end(&e.warnings)
+	}
+	return e.cfg.Open(ctx, task)
+}
+
+func (e *ToolEnv[S]) answer(state S, reply string) float64 {
+	if e.changes.begin(nil) {
+		defer e.changes.end(&e.warnings)
+	}
+	return e.cfg.Answer(state, reply)
+}
+
+func (e *ToolEnv[S]) score(state S) float64 {
+	if e.changes.begin(nil) {
+		defer e.changes.end(&e.warnings)
+	}
+	return e.cfg.Score(state)
 }
 
 // resetWatch finds out whether one tool forgets Effect.State, and so sets the state to zero.

@@ -76,7 +76,7 @@ func (e *ToolEnv[S]) applyText(ctx context.Context, ep Episode[S], ws rollout.Wo
 		return e.runReply(ctx, ep, ws, tr, reply)
 	}
 	if e.cfg.Answer != nil && (e.cfg.AnswerEnds || p == finishing) {
-		score := e.cfg.Answer(ep.State, reply)
+		score := e.answer(ep.State, reply)
 		tr.Outcome, tr.Done, tr.Stop = &score, true, rollout.StopAnswered
 		return ep, nil
 	}
@@ -142,7 +142,7 @@ func (e *ToolEnv[S]) outOfTime(ep Episode[S]) bool {
 func (e *ToolEnv[S]) end(ep Episode[S], tr *rollout.Transition, why rollout.StopReason) {
 	tr.Done, tr.Stop = true, why
 	if tr.Outcome == nil && e.cfg.Score != nil {
-		score := e.cfg.Score(ep.State)
+		score := e.score(ep.State)
 		tr.Outcome = &score
 	}
 }
@@ -154,7 +154,7 @@ func (e *ToolEnv[S]) Score(_ context.Context, s Session) (*float64, error) {
 	if err != nil || ep.Over || e.cfg.Score == nil {
 		return nil, err
 	}
-	score := e.cfg.Score(ep.State)
+	score := e.score(ep.State)
 	return &score, nil
 }
 

@@ -245,14 +245,6 @@ func (e *ToolEnv[S]) Reset(ctx context.Context, task rollout.Task) (Start, error
 	return Start{Session: Session{State: ep, Workspace: ws}, Messages: slices.Clip(messages)}, nil
 }
 
-// open calls Open, which may fill a cache that the watched state refers to.
-func (e *ToolEnv[S]) open(ctx context.Context, task rollout.Task) (S, []rollout.Message, error) {
-	if e.changes.begin(nil) {
-		defer e.changes.end(&e.warnings)
-	}
-	return e.cfg.Open(ctx, task)
-}
-
 // CheckTask returns the reason why a task cannot be played.
 func (e *ToolEnv[S]) CheckTask(ctx context.Context, task rollout.Task) error {
 	if err := e.checkMade(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"math"
 	"reflect"
+	"time"
 )
 
 const (
@@ -69,7 +70,8 @@ func (w *walk) hash(v reflect.Value) (sum uint64) {
 	case reflect.Array:
 		return w.items(v)
 	case reflect.Struct:
-		if hasLock(v.Type()) {
+		// The local time zone is filled in when a time is first printed.
+		if hasLock(v.Type()) || v.Type() == reflect.TypeFor[time.Location]() {
 			return 0
 		}
 		for i := range v.NumField() {

@@ -3,6 +3,7 @@ package fingerprint_test
 import (
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -71,6 +72,11 @@ func TestAStateWithItsOwnLock(t *testing.T) {
 	assert.True(t, changes(t, g, func() { g.cache["a"]++ }))
 	assert.False(t, changes(t, (*guarded)(nil), func() {}))
 	assert.False(t, changes(t, nil, func() {}))
+}
+
+func TestLoadingATimeZoneIsNoChange(t *testing.T) {
+	zone := new(time.Location)
+	assert.False(t, changes(t, time.Unix(0, 0).In(zone), func() { *zone = *time.FixedZone("loaded", 3600) }))
 }
 
 func TestALargeValueIsGivenUp(t *testing.T) {
