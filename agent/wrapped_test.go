@@ -478,3 +478,47 @@ func TestARunOfAnEarlierReleaseRecordsNoWrappedNotes(t *testing.T) {
 	})
 	assert.Zero(t, s.Tagged(rollout.TagFold))
 }
+
+type scheduled struct{ contexts.Manager }
+
+func (scheduled) Schedule() contexts.Schedule {
+	return contexts.Schedule{StepOnlyIfAsked: true, NoMessages: true}
+}
+
+type halfPlanner struct{ contexts.Manager }
+
+func (halfPlanner) ShouldPlan(rollout.State, policy.Prompt, contexts.Agent) bool { return true }
+
+func TestTheAgentFindsTheRulesOfAWrappedManager(t *testing.T) {
+	of := func(m contexts.Manager) (*abilities, compactor) {
+		can := abilitiesOf(struct{ contexts.Manager }{m})
+		require.NoError(t, errors.Join(can.faults...))
+		require.Len(t, can.compactors, 1)
+		return can, can.compactors[0]
+	}
+	prefix, err := contexts.NewPrefixSummary(contexts.PrefixSummaryConfig{})
+	require.NoError(t, err)
+	can, c := of(prefix)
+	assert.True(t, can.plans)
+	assert.True(t, c.whenTight)
+	assert.NotNil(t, c.tokenLimit)
+
+	can, c = of(scheduled{halfPlanner{contexts.Summarize{}}})
+	assert.False(t, can.plans)
+	assert.NotNil(t, c.maxNotes)
+	assert.NotNil(t, c.mustRelieve)
+	assert.True(t, c.noMessages)
+	assert.Equal(t, stepIfAsked, c.cost)
+
+	_, c = of(once{Base: contexts.Base{Trigger: eachTurn{}}})
+	assert.True(t, c.whenFull)
+	_, c = of(once{})
+	assert.False(t, c.whenFull, "it has no trigger")
+
+	list, err := contexts.Combine(contexts.Segments{Tokens: 7})
+	require.NoError(t, err)
+	assert.NoError(t, managerFault(struct{ contexts.Manager }{list}), "it hides no compaction")
+	assert.Error(t, managerFault(struct{ *contexts.List }{list}))
+	assert.NoError(t, managerFault(compactByPointer{contexts.Base{}}), "it passes over no wrapped Compact")
+	assert.Equal(t, 7, abilitiesOf(struct{ contexts.Manager }{contexts.Segments{Tokens: 7}}).defaults.MaxTokens)
+}
