@@ -53,15 +53,17 @@ func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error)
 	defer held.End()
 	a = a.withPrefetch(ctx, nil)
 	defer a.prefetch.cancel()
+	if q := a.cfg.question; q != nil && q.record != nil {
+		// The turns are recorded together. Those of another goroutine would otherwise come between them and split their row.
+		defer func(start rollout.State) {
+			turns, _ := s.Edge(start) // it cannot fail, because s descends from start
+			q.record.Record(turns...)
+		}(s)
+	}
 	for !s.Done() {
 		next, err := a.Advance(ctx, s)
 		if err != nil {
 			return s, err
-		}
-		if q := a.cfg.question; q != nil && q.record != nil {
-			// Edge cannot fail, because next descends from s.
-			turns, _ := next.Edge(s)
-			q.record.Record(turns...)
 		}
 		s = next
 	}

@@ -27,6 +27,7 @@ func (st *step) apply(ctx context.Context, parsed *Taken) error {
 	asked := st.askedByTools(t)
 	if asked != nil {
 		done.Rollout = branchdata.With(&done.Rollout, asked)
+		a = a.recordingIn(asked)
 	}
 	started := time.Now()
 	manager := account.Begin(ctx, account.Methods)

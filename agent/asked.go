@@ -1,8 +1,6 @@
 package agent
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -40,20 +38,12 @@ func (st *step) newAsked(b *budget) *contexts.Asked {
 	return asked
 }
 
-// recordPlanned makes the planned notes of a compaction join the rollout as soon as its manager reads them.
-func recordPlanned(c *contexts.Compaction) {
-	planned, asked := c.Planned, c.Asked
-	if planned == nil {
-		return
-	}
-	c.Planned = func(ctx context.Context) (contexts.Result, error) {
-		res, err := planned(ctx)
-		asked.Record(res.Turns...)
-		if unusable, ok := errors.AsType[*contexts.IncompleteError](err); ok {
-			asked.Record(unusable.Turns...)
-		}
-		return res, err
-	}
+// recordingIn returns a copy of the agent for a context manager. The turns of the agents that the manager derives from it
+// go to a record.
+func (a *Agent) recordingIn(asked *contexts.Asked) *Agent {
+	own := new(*a)
+	own.cfg.asked = asked
+	return own
 }
 
 // withOthers returns the turns that a context manager has returned, after those of [contexts.Asked].Others that it has
@@ -140,11 +130,14 @@ func withMarksOf(recorded, returned *rollout.Turn) *rollout.Turn {
 // appendAsked appends to the rollout the questions that a context manager's tools have asked while they answered the
 // calls of a turn. These questions cost no step of their own.
 func (st *step) appendAsked(asked *contexts.Asked, t *rollout.Turn) error {
-	if asked == nil || len(asked.Turns)+len(asked.Others) == 0 {
+	if asked == nil {
 		return nil
 	}
 	s := st.state
-	turns := folds(s, withOthers(asked, asked.Turns), rollout.Span{}, false)
+	turns := folds(s, st.turnsOfFold(asked, asked.Turns), rollout.Span{}, false)
+	if len(turns) == 0 {
+		return nil
+	}
 	for _, own := range turns {
 		// The questions belong to the context of the calling turn, because a tool rewrites the context
 		// only after it has asked.

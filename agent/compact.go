@@ -86,7 +86,6 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	c := st.compaction(m, why)
 	c.Forced = forced
 	st.offerPlan(m, c)
-	recordPlanned(c)
 	res, err := m.Compact(ctx, *c)
 	if turns := c.Asked.Close(); len(turns) > 0 {
 		last := turns[len(turns)-1]
@@ -199,8 +198,7 @@ func (st *step) fires(m *compactor) bool {
 
 // foldingAgent returns the agent from which a manager derives that of its questions.
 func (st *step) foldingAgent(asked *contexts.Asked) *Agent {
-	a := new(*st.agent)
-	a.cfg.asked = asked
+	a := st.agent.recordingIn(asked)
 	if len(a.cfg.Arrays) == 0 && st.response.limit == 0 && st.reserve() == 0 {
 		return a
 	}

@@ -146,7 +146,7 @@ type Config struct {
 	inPlace bool
 	// question is nil in the agent of a task.
 	question *question
-	// asked is the record of the compaction whose manager has got this agent, or nil.
+	// asked is the record of the compaction, the plan or the tool call for which a manager has got this agent, or nil.
 	asked *contexts.Asked
 }
 

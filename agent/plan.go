@@ -157,10 +157,12 @@ func (st *step) offerPlan(m *compactor, c *contexts.Compaction) {
 		a.prefetch.cancel()
 		return
 	}
-	own := p.compactionFor(a, st.state.Branch)
+	branch, asked := st.state.Branch, c.Asked
 	now := c.Messages
 	c.Planned = func(ctx context.Context) (contexts.Result, error) {
-		res, err := a.prefetch.result(ctx, p, own)
+		res, err := a.prefetch.result(ctx, p, a, branch)
+		// The manager reads the notes now, so they join the rollout whatever it makes of them.
+		asked.Record(res.Turns...)
 		if err != nil {
 			return contexts.Result{}, err
 		}
@@ -190,15 +192,25 @@ func (p *plan) isContinuedBy(messages []rollout.Message) bool {
 	})
 }
 
-// compactionFor returns the input with which a branch asks the policy for the planned notes.
-func (p *plan) compactionFor(a *Agent, branch string) *contexts.Compaction {
-	c := new(p.from)
+// ask asks the policy for the planned notes of a branch. The result has each turn that was sampled for them, also if a
+// wrapper of [contexts.Plan].Ask has left it out, and also with an error.
+func (p *plan) ask(ctx context.Context, a *Agent, branch string) (contexts.Result, error) {
+	c := p.from
 	// Each branch samples its own notes, with seeds that come from its name. If siblings shared the notes of their
 	// parent's plan, they would depend on each other, and the same tokens would be trained in each. The suffix keeps
 	// these seeds apart from the seeds of another manager that asks in the same step.
 	c.Rollout.Branch = branch + "/planned"
-	folding := new(*a)
+	// The record is not c.Asked. With that, the seed of a question would depend on whether it runs in the background.
+	record := &contexts.Asked{Legacy: a.cfg.Legacy.UnrecordedQuestions}
+	c.Rollout = branchdata.With(&c.Rollout, record)
+	folding := a.recordingIn(record)
 	folding.cfg.before = c.Rollout.Backward()
 	c.Agent = folding
-	return c
+	res, err := p.Ask(ctx, c)
+	record.Close()
+	if unusable, ok := errors.AsType[*contexts.IncompleteError](err); ok {
+		res.Turns = unusable.Turns
+	}
+	res.Turns = withOthers(record, res.Turns)
+	return res, err
 }

@@ -28,7 +28,7 @@ type earlyRequest struct {
 	stop context.CancelFunc
 	// done is closed when the goroutine has ended. Only then may the other fields be read.
 	done chan struct{}
-	// answered says that the policy has replied. result and err are then what [contexts.Plan].Ask has returned.
+	// answered says that the policy has replied. result and err are then what [plan.ask] has returned.
 	answered bool
 	result   contexts.Result
 	err      error
@@ -66,17 +66,17 @@ func (f *prefetcher) follow(st *step) {
 	// The rollout does not wait for this request, so its time must not count for the rollout.
 	ctx, stop := context.WithCancel(account.With(f.ctx, nil))
 	f.request = &earlyRequest{plan: p, stop: stop, done: make(chan struct{})}
-	go f.request.run(ctx, p.compactionFor(st.agent, st.state.Branch))
+	go f.request.run(ctx, st.agent, st.state.Branch)
 }
 
-func (r *earlyRequest) run(ctx context.Context, c *contexts.Compaction) {
+func (r *earlyRequest) run(ctx context.Context, a *Agent, branch string) {
 	defer close(r.done)
 	// A panic in the background request counts as no answer. If the notes are needed, the request and its panic are
 	// repeated in the goroutine of the rollout.
 	defer func() { _ = recover() }()
 	ctx, held := kvslot.Apart(ctx)
 	defer held.End()
-	r.result, r.err = r.plan.Ask(ctx, *c)
+	r.result, r.err = r.plan.ask(ctx, a, branch)
 	_, unusable := errors.AsType[*contexts.IncompleteError](r.err)
 	r.answered = r.err == nil || unusable
 }
@@ -87,7 +87,7 @@ func (f *prefetcher) cancel() {
 		return
 	}
 	r := f.finish()
-	turns := r.turns()
+	turns := r.result.Turns
 	// A hook can give the summary, and then nothing was asked.
 	wasAsked := !r.answered || len(turns) > 0
 	if wasAsked && f.unused != nil {
@@ -104,17 +104,9 @@ func (f *prefetcher) finish() *earlyRequest {
 	return r
 }
 
-// turns returns the replies to a request that has ended, whether their notes are usable or not.
-func (r *earlyRequest) turns() []*rollout.Turn {
-	if unusable, ok := errors.AsType[*contexts.IncompleteError](r.err); ok {
-		return unusable.Turns
-	}
-	return r.result.Turns
-}
-
 // result returns the result of a planned fold. It waits for the background request if there is one, and otherwise asks
 // the policy for the notes.
-func (f *prefetcher) result(ctx context.Context, p *plan, c *contexts.Compaction) (contexts.Result, error) {
+func (f *prefetcher) result(ctx context.Context, p *plan, a *Agent, branch string) (contexts.Result, error) {
 	if f != nil && f.request != nil && f.request.plan == p {
 		f.request.wait(ctx)
 		if r := f.finish(); r.answered {
@@ -123,7 +115,7 @@ func (f *prefetcher) result(ctx context.Context, p *plan, c *contexts.Compaction
 		// A failed background request is sent again, because the server may have been down only while
 		// nobody needed the notes.
 	}
-	return p.Ask(ctx, *c)
+	return p.ask(ctx, a, branch)
 }
 
 // wait blocks until the background request has ended, or ctx has.

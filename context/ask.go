@@ -136,15 +136,17 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 		return earlier, err
 	}
 	t := new(*end.Last())
+	recorded := t
 	if q.Separate {
-		c.Asked.add(r, c.asSeparate(t, from, &q, r))
+		recorded = c.asSeparate(t, from, &q, r)
 	} else {
 		t.Transition = nil
 		if q.Untrained {
 			t.Conversation = &rollout.Conversation{Messages: end.Messages, Tools: tools, Unused: string(rollout.UnusedUntrained)}
 		}
-		c.Asked.add(r, t)
 	}
+	c.Asked.add(r, recorded)
+	c.recordOfPlan().Record(recorded)
 	turns := append(slices.Clip(earlier), t)
 	if end.Reason() == rollout.StopPictureToken {
 		if c.ofOperation && r.isOrdered {

@@ -1,6 +1,7 @@
 package contexts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -68,7 +69,7 @@ func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier .
 func (q *inquiry) beginNotes(ctx context.Context) (end func([]*rollout.Turn), err error) {
 	// The notes can be demanded after the steps, and can then be repaired.
 	const moreReplies = 2
-	asked := q.c.Asked
+	asked := cmp.Or(q.c.Asked, q.c.recordOfPlan())
 	spent, release, err := asked.reserve(ctx, (q.steps+moreReplies)*q.maxTokens, nil)
 	if err != nil {
 		return nil, err

@@ -289,7 +289,7 @@ type Derivation struct {
 	// CallsAfter is a rollout whose call ids the replies must not repeat. It may be nil.
 	CallsAfter *rollout.State
 	// Unrecorded lets the turns of the derived agent join the rollout only through [Result].Turns. By default, all that
-	// its Run samples during a compaction joins the rollout.
+	// its Run samples for a compaction or a context tool joins the rollout.
 	Unrecorded bool
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"focus/internal/branchdata"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -19,6 +20,14 @@ type Plan struct {
 	Ask func(context.Context, Compaction) (Result, error)
 	// Fits reports whether the plan still serves the compaction that has become due.
 	Fits func(Compaction) bool
+}
+
+// recordOfPlan returns the record of the turns that are sampled inside [Plan].Ask. It is nil anywhere else.
+func (c *Compaction) recordOfPlan() *Asked {
+	if c.Asked != nil {
+		return nil
+	}
+	return branchdata.Get[*Asked](&c.Rollout)
 }
 
 // checkBackground returns an error if BackgroundTokens cannot work with a window, which is 0 if it is unknown.

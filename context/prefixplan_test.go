@@ -536,3 +536,56 @@ func TestAWrapperOfPlannedNotesLosesNoneAndRetriesWithNewSeeds(t *testing.T) {
 		})
 	}
 }
+
+// replanning changes what its manager's plan asks, as a wrapper must if it edits the notes that are written early.
+type replanning struct {
+	*contexts.PrefixSummary
+	ask func(context.Context, contexts.Compaction, contexts.Plan) (contexts.Result, error)
+}
+
+func (m replanning) Plan(ctx context.Context, c contexts.Compaction) (contexts.Plan, error) {
+	inner, err := m.PrefixSummary.Plan(ctx, c)
+	ask := func(ctx context.Context, c contexts.Compaction) (contexts.Result, error) { return m.ask(ctx, c, inner) }
+	return contexts.Plan{Ask: ask, Fits: inner.Fits}, err
+}
+
+func TestAWrapperOfAPlanLosesNoReply(t *testing.T) {
+	aside := []rollout.Message{rollout.User("Write exactly these parts")}
+	for name, before := range map[string]func(context.Context, contexts.Compaction, contexts.Plan){
+		"a first try": func(ctx context.Context, c contexts.Compaction, inner contexts.Plan) { _, _ = inner.Ask(ctx, c) },
+		"a question": func(ctx context.Context, c contexts.Compaction, _ contexts.Plan) {
+			_, _ = c.AskOne(ctx, contexts.Question{Messages: aside, Number: 2})
+		},
+		"a derived agent": func(ctx context.Context, c contexts.Compaction, _ contexts.Plan) {
+			runner, _ := c.Agent.Derive(c.Agent.Env(), contexts.Derivation{MaxSteps: 1})
+			start, _ := c.Agent.Env().Reset(ctx, c.Rollout.Task)
+			own := rollout.NewState(c.Rollout.Task, aside, start.Session.State, nil)
+			own.Branch = fmt.Sprint("after ", c.Rollout.Len())
+			_, _ = runner.Run(ctx, own)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := replanning{prefix(t, early()), func(ctx context.Context, c contexts.Compaction, inner contexts.Plan) (contexts.Result, error) {
+				before(ctx, c, inner)
+				res, err := inner.Ask(ctx, c)
+				return contexts.Result{Messages: res.Messages}, err
+			}}
+			r := &pager{pages: 20}
+			a := r.agent(t, agent.Config{}, m)
+			late := playLate(t, a)
+			require.Positive(t, late.Compactions, name)
+			require.Equal(t, r.sampled, late.Generated(), name)
+			seeds := map[int64]bool{}
+			for _, turn := range foldTurns(late) {
+				seeds[turn.Sampling.Seed] = true
+			}
+			require.Len(t, seeds, r.summaries, name)
+
+			s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
+			require.NoError(t, err)
+			s, err = a.Run(t.Context(), s)
+			require.NoError(t, err)
+			require.Equal(t, turnsOf(late), turnsOf(s), name)
+		})
+	}
+}
