@@ -22,7 +22,7 @@
 //  9. An update waits out an outage of the servers. A server that has restarted gets the weights of the last
 //     [Session.UpdateWeights] again, if their folder is unchanged. That is no update, and no call waits for it.
 //  10. All groups of a batch see the same shared numbers: those after the earlier batches, and after the groups that were
-//     dropped for them.
+//     dropped for them. A call for one source of a mixture sees those for other sources only after an update.
 //
 // Example:
 //

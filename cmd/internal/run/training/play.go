@@ -97,9 +97,9 @@ func (s *Session) playRows(ctx context.Context, c *call, source string, rows []j
 		groups[i] = &group{call: c, task: t}
 	}
 	s.change(func() {
-		s.schedule.shared.beginBatch(source)
+		seen := s.schedule.shared.beginBatch(source)
 		for _, g := range groups {
-			g.shared = s.schedule.shared.visit()
+			g.shared = s.schedule.shared.visit(seen)
 		}
 		s.trainerQueue = append(s.trainerQueue, groups...)
 	})

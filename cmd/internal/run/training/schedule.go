@@ -94,7 +94,7 @@ func (s *schedule) admit() (g *group, first bool) {
 		// next finds nothing if all remaining tasks of the source rest. It has used them up then, so the
 		// next round does not name this source again.
 		if t, first, ok := s.next(source); ok {
-			g = &group{pendingTask: t, admittedAt: s.updates, shared: s.shared.visit()}
+			g = &group{pendingTask: t, admittedAt: s.updates, shared: s.shared.visit(s.shared.visible)}
 			s.groups = append(s.groups, g)
 			return g, first
 		}

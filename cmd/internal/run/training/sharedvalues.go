@@ -11,7 +11,7 @@ import (
 // sharedValues has the numbers that the searches of a training share. They change only between batches, so all groups
 // of a batch see the same ones.
 type sharedValues struct {
-	// visible is what the groups of a new batch see, until [sharedValues.publish] applies the delivered batches.
+	// visible is what all new groups see. [sharedValues.publish] applies the delivered batches to it.
 	visible   shared.Values
 	delivered []*batchAdditions
 	// dropped has the groups that have taught nothing since the last batch. They count with the next one. Without them,
@@ -43,39 +43,41 @@ type batchAdditions struct {
 	groups, dropped []groupAdditions
 }
 
-// visit returns the part of the next group.
-func (v *sharedValues) visit() sharedVisit {
+// visit returns the part of the next group, which sees the given numbers.
+func (v *sharedValues) visit(seen shared.Values) sharedVisit {
 	v.admitted++
-	return sharedVisit{of: v, seen: v.visible, number: v.admitted}
+	return sharedVisit{of: v, seen: seen, number: v.admitted}
 }
 
-// beginBatch is called when the trainer asks for a batch. source is as in [batchAdditions].
-func (v *sharedValues) beginBatch(source string) {
-	// A trainer sends the rows of its sources at the same time, and one call can end before another arrives. So such calls
-	// are one batch, until a source comes again or the weights change.
-	isNext := func(b *batchAdditions) bool { return source == "" || b.source == "" || b.source == source }
-	if slices.ContainsFunc(v.delivered, isNext) {
+// beginBatch returns what the groups of a batch see, when the trainer asks for it. source is as in [batchAdditions].
+func (v *sharedValues) beginBatch(source string) shared.Values {
+	if source == "" {
 		v.publish()
 	}
+	// A trainer sends the rows of its sources at the same time, and one call can end before another arrives. So a call
+	// sees those for other sources only after the weights have changed.
+	isOfOther := func(b *batchAdditions) bool { return b.source != "" && b.source != source }
+	return v.after(slices.DeleteFunc(slices.Clone(v.delivered), isOfOther))
 }
 
 // publish lets new groups see the additions of the delivered batches.
 func (v *sharedValues) publish() {
-	v.visible = v.afterDelivered()
+	v.visible = v.after(v.delivered)
 	v.delivered = nil
 }
 
-func (v *sharedValues) afterDelivered() shared.Values {
+// after returns the visible numbers with the additions of some delivered batches.
+func (v *sharedValues) after(batches []*batchAdditions) shared.Values {
 	bySource := func(a, b *batchAdditions) int { return cmp.Compare(a.source, b.source) }
 	values := v.visible
-	for _, b := range slices.SortedStableFunc(slices.Values(v.delivered), bySource) {
+	for _, b := range slices.SortedStableFunc(slices.Values(batches), bySource) {
 		values = values.With(inOrder(slices.Concat(b.groups, b.dropped)))
 	}
 	return values
 }
 
 // saved returns the numbers for a [State]. It has the dropped groups too, because they are not played again after it.
-func (v *sharedValues) saved() shared.Values { return v.afterDelivered().With(inOrder(v.dropped)) }
+func (v *sharedValues) saved() shared.Values { return v.after(v.delivered).With(inOrder(v.dropped)) }
 
 // inOrder returns the additions of some groups, source by source. Only within a source do groups begin in a fixed
 // order: which source first needs a group in place of a dropped one depends on timing.
@@ -102,8 +104,8 @@ func additionsOf(groups ...*group) (all []groupAdditions) {
 // drop takes the additions of a group that is in no batch, and is not played again.
 func (v *sharedValues) drop(g *group) { v.dropped = append(v.dropped, additionsOf(g)...) }
 
-// deliver takes the additions of a batch. The result takes them back if the batch was lost. That has no effect once a
-// later batch has seen them.
+// deliver takes the additions of a batch. The result takes them back if the batch was lost. That has no effect once
+// they are published.
 func (v *sharedValues) deliver(groups []*group) (takeBack func()) {
 	b := &batchAdditions{groups: additionsOf(groups...)}
 	if first := groups[0]; first.call != nil {
@@ -112,7 +114,9 @@ func (v *sharedValues) deliver(groups []*group) (takeBack func()) {
 		b.dropped = v.dropped
 		v.dropped = nil
 	}
-	v.delivered = append(v.delivered, b)
+	if len(b.groups)+len(b.dropped) > 0 {
+		v.delivered = append(v.delivered, b)
+	}
 	return func() {
 		if i := slices.Index(v.delivered, b); i >= 0 {
 			v.delivered = slices.Delete(v.delivered, i, i+1)

@@ -118,32 +118,30 @@ func TestSharedNumbersAreRefusedAheadOfTheirBatch(t *testing.T) {
 
 // finishedGroup is the group of a task that [diary] has played.
 func finishedGroup(v *sharedValues, task int) *group {
-	g := &group{shared: v.visit(), result: &result{}}
+	g := &group{shared: v.visit(v.visible), result: &result{}}
 	g.result.outcome.Additions = []dataset.SharedAddition{{Name: "trail", Amount: float64(task + 1), Keep: 0.01}}
 	return g
 }
 
-func TestTheCallsForSeveralSourcesAreOneBatchInAnyOrder(t *testing.T) {
-	for _, arrival := range [][]int{{0, 1}, {1, 0}} {
+// Even tasks belong to one source, and odd tasks to another. The first round has only one of them.
+func TestTheOrderOfTheCallsForSeveralSourcesChangesNothing(t *testing.T) {
+	for _, arrival := range [][]int{{0, 1, 2, 3, 4}, {0, 2, 1, 4, 3}} {
 		s := &schedule{}
-		play := func(task int) float64 {
+		seen := map[int]float64{}
+		play := func(task int) {
 			source := fmt.Sprint("source ", task%2)
-			s.shared.beginBatch(source)
+			seen[task] = s.shared.beginBatch(source)["trail"]
 			g := finishedGroup(&s.shared, task)
 			g.call = &call{}
 			g.task.Source = source
 			s.shared.deliver([]*group{g})
-			return g.shared.seen["trail"]
 		}
 		for _, task := range arrival {
-			require.Zero(t, play(task))
+			play(task)
 		}
-		for _, task := range arrival {
-			require.Equal(t, trail(0, 1), play(2+task))
-		}
-		require.Equal(t, trail(0, 1, 2, 3), play(4))
 		s.update()
-		require.Equal(t, trail(0, 1, 2, 3, 4), play(5))
+		play(5)
+		require.Equal(t, map[int]float64{0: 0, 1: 0, 2: trail(0), 3: trail(1), 4: trail(0, 2), 5: trail(0, 2, 4, 1, 3)}, seen)
 	}
 }
 
@@ -182,6 +180,5 @@ func TestBatchesOfTheJobAndOfTheTrainerSeeEachOther(t *testing.T) {
 	late := finishedGroup(&v, 3)
 	late.Source = 1
 	v.deliver([]*group{late, early, finishedGroup(&v, 1)})
-	v.beginBatch("a")
-	require.Equal(t, trail(0, 1, 2, 3), v.visible["trail"])
+	require.Equal(t, trail(0, 1, 2, 3), v.beginBatch("a")["trail"])
 }
