@@ -1,5 +1,6 @@
 """Shows that the oracle can fail: plays one right job, and then damages its rows or misstates its job, one way at a time."""
 
+import json
 import pickle
 import re
 import tempfile
@@ -260,7 +261,20 @@ MANAGER_DAMAGES = [
     ("max_steps", limit(max_steps=7)),
     ("episode notes", episode("notes", lambda notes: notes[1:])),
 ]
+
+
+def stored_state(**entries):
+    def damage(rows, job):
+        info = rows[0]["info"]
+        info["credit_state"] = json.dumps({"0": json.loads(info["credit_state"])["0"] | entries})
+
+    return damage
+
+
 METHOD_DAMAGES = [
+    ("memory of a search", stored_state(visits=2)),
+    ("memory of a search", stored_state(saw=1)),
+    ("shared_additions", lambda rows, job: rows[0]["info"].pop("shared_additions")),
     ("rollouts of a search in Python", lose_a_rollout),
     ("branches of a search in Python", each_row("logprobs", lambda logprobs: [0] * len(logprobs))),
     ("rivals of a search in Python", lose_the_rivals),
