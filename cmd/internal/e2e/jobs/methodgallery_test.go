@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/notice"
 	"focus/internal/slowtest"
 )
 
@@ -58,6 +59,9 @@ func TestMethodGalleryRuns(t *testing.T) {
 				require.Greater(t, sum.Rows, sum.Rollouts, "a replaced text begins a row")
 			case strings.Contains(code, "def compact("):
 				require.Positive(t, sum.Folds.Count)
+			}
+			if strings.Contains(text, "value: leaf-mean") {
+				require.NotEmpty(t, textsOfCode(sum, notice.GradientBiased))
 			}
 			if strings.Contains(text, "kind: scripted, path: archive/") {
 				require.Positive(t, sum.Solved, "the script gets to its answer")

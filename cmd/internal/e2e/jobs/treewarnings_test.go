@@ -67,6 +67,7 @@ func TestTheWarningOfBiasNamesItsCause(t *testing.T) {
 		"uneven, by rollouts":      {own + ", credit: rloo", uneven, "counts the rollouts"},
 		"uneven, by leaves":        {own + ", credit: {kind: td, value: leaf-mean}", uneven, "counts the rollouts"},
 		"uneven by design":         {own + ", credit: rloo", forkAfter("1", "await t.expand(path * path[0].id)"), ""},
+		"even, by leaves":          {own + ", credit: {kind: td, value: leaf-mean}", forkAfter("1", "await t.expand(path * 2)"), ""},
 		"a mask that never acts":   {"credit: {overlong: mask}", "", ""},
 		"greedy notes":             {notes + "sampling: {temperature: 0}}", "", "remove `sampling`"},
 		"notes from one token":     {notes + "sampling: {top_k: 1}}", "", "remove `sampling`"},

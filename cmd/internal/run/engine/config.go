@@ -63,8 +63,10 @@ type Config struct {
 	// Credit is the advantage estimator. Fold has the rules that reward single turns around folds, or is nil.
 	Credit Credit
 	Fold   *shaping.FoldRules
-	// Method is the formula of Credit, or nil. It only decides what is counted for the summary and the warnings.
-	Method credit.Method
+	// Method and Weighting are those of Credit, or zero. They only decide what is counted for the summary and the
+	// warnings.
+	Method    credit.Method
+	Weighting credit.Weighting
 	// Memory returns what earlier groups have left for a task that is being played. It can be nil, and is called from
 	// any goroutine.
 	Memory func(rollout.Task) Memory

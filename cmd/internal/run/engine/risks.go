@@ -33,7 +33,9 @@ func (e *engine) countCredit(a *openGroup, numbers credit.Tree, credits *credit.
 		return
 	}
 	a.count.Shape(s.figures())
-	if s.isUneven() {
+	// A tree of the planned size can be uneven by design. But ARPO and TreePO also keep their size, while the replies
+	// decide where they fork. leaf-mean makes a weight of each such decision, so it is a risk in any uneven tree.
+	if s.isUneven() && (!s.hasPlannedSize() || e.Weighting == credit.LeafMean) {
 		a.count.Risk(tally.RiskUneven)
 	}
 	if hasUnfinishedPath(t) {

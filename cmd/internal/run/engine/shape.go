@@ -95,12 +95,10 @@ func (s shape) rootWeight() (weight int) {
 	return weight
 }
 
-// isUneven reports whether compared edges lead to different numbers of rollouts, in a tree that lacks its planned size.
-// The replies have then decided how many rollouts follow them. A tree of the planned size can be uneven by design.
+func (s shape) hasPlannedSize() bool { return s.ended[search.Root] == s.numbers.Planned }
+
+// isUneven reports whether compared edges lead to different numbers of rollouts.
 func (s shape) isUneven() bool {
-	if s.ended[search.Root] == s.numbers.Planned {
-		return false
-	}
 	for _, edges := range s.rivals {
 		for _, id := range edges {
 			if s.ended[id] != s.ended[edges[0]] {

@@ -32,7 +32,7 @@ func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 		cause = "the search has read a reward or a value, and then forked a rollout that had gone on already"
 		cure = "choose each fork before sampling past it, as `search: pairs` does. Otherwise pass apart=True, which keeps the signs"
 	case risks[tally.RiskUneven] > 0 && a.algorithm.Estimate.countsRollouts():
-		cause = "the advantage estimator counts the rollouts after a turn, and their number depends on that turn"
+		cause = "the advantage estimator counts the rollouts after a turn, and their number can depend on that turn"
 		cure = "use `credit: pairs` or `credit: td`, with the default of credit.value"
 	case risks[tally.RiskSurvivor] > 0:
 		cause = "the infrastructure has ended a rollout that had survived its `chance`, and stopped paths escape such failures"

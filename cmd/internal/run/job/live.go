@@ -207,6 +207,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Strategy:    l.Algorithm.Strategy,
 		Credit:      l.Algorithm.credit(l.Sources),
 		Method:      l.Algorithm.Estimate.Method,
+		Weighting:   cmp.Or(l.Algorithm.Estimate.Options, &credit.Options{}).Weighting,
 		Values:      l.Algorithm.values(log, l.Sources),
 		Fold:        l.Algorithm.Estimate.Fold,
 		DropBy:      cmp.Or(l.Algorithm.Estimate.Options, &credit.Options{}).DropBy,

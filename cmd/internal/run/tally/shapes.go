@@ -60,7 +60,8 @@ const (
 	RiskHindsight Risk = "fork_after_outcome"
 	// RiskSurvivor is a rollout that has survived a lot, and that the infrastructure has then ended.
 	RiskSurvivor Risk = "broken_survivor"
-	// RiskUneven is a fork whose edges lead to different numbers of rollouts, in a tree of another size than planned.
+	// RiskUneven is a fork whose edges lead to different numbers of rollouts, in a tree of another size than planned, or
+	// under leaf-mean.
 	RiskUneven Risk = "uneven_fork"
 	// RiskMasked is a rollout that `overlong: mask` has left out.
 	RiskMasked Risk = "masked_rollout"
