@@ -119,7 +119,7 @@ func (c *chooser) addPart(p *dataset.Part) error {
 		matching := slices.DeleteFunc(candidates(e, c.place, agents[i]), func(one candidate) bool { return !c.choice.Query.Match(p, one.Entry) })
 		switch {
 		case len(matching) == 0: // it is in none of the counts
-		case e.ID == "" || e.Stop == "" || !e.Stop.Scored():
+		case e.ID == "" || e.Stop == "" || !e.Stop.Scored() || e.Stop == rollout.StopLot:
 			c.Unfinished++
 		case e.Stop == rollout.StopProgramFailed && !c.choice.Crashed:
 			// The conversation breaks off, often at the very reply that the program could not use.

@@ -83,6 +83,14 @@ func TestTheBestOfATaskAreChosenAcrossShards(t *testing.T) {
 	}
 }
 
+func TestAStoppedRolloutIsUnfinished(t *testing.T) {
+	run := epochs(t, func(_ int, tree *dataset.Tree) { tree.Nodes[1].State.Stop = rollout.StopLot })
+	chosen, err := Choose(run, Choice{Truncated: true})
+	require.NoError(t, err)
+	require.Equal(t, 15, chosen.Unfinished)
+	require.Equal(t, 60, chosen.Rollouts)
+}
+
 func TestWhichSideWins(t *testing.T) {
 	first := rank{scored: true, reward: -1, id: "b", place: 1}
 	require.True(t, first.beats(rank{id: "a"}), "a rollout without a reward comes last")

@@ -143,8 +143,7 @@ func (c *Chosen) treeExamples(of func(tree) ([]example, error)) iter.Seq2[exampl
 			var all []example
 			if err == nil && len(t[0].scored) > 0 && c.takenTrees[t[0].scored[0].lastRow().TreeID] {
 				c.Trees++
-				t.measure()
-				all, err = of(t)
+				all, err = t.examples(of)
 			}
 			if err != nil {
 				yield(example{}, err)
@@ -157,6 +156,14 @@ func (c *Chosen) treeExamples(of func(tree) ([]example, error)) iter.Seq2[exampl
 			}
 		}
 	}
+}
+
+func (t tree) examples(of func(tree) ([]example, error)) ([]example, error) {
+	if t.stopsAfterFork() {
+		return nil, errStoppedAfterFork
+	}
+	t.measure()
+	return of(t)
 }
 
 // mainRows returns the rows of the main agent that can be trained, or nil if agents have their own scores. The rows

@@ -93,6 +93,20 @@ func TestASearchThatBranchesFailuresGivesUnbiasedValues(t *testing.T) {
 	assert.InDelta(t, 0.5, sum/8, 1e-12)
 }
 
+func TestAPathThatIsStoppedAfterAForkIsRefused(t *testing.T) {
+	stopAtX := func(s *dataset.Sample) {
+		if strings.HasSuffix(string(s.RolloutID), "x") {
+			s.StopReason = rollout.StopLot
+		}
+	}
+	_, err := sketch("ab=1 acx=0", stopAtX).examples((&Chosen{}).stepsOf)
+	require.ErrorIs(t, err, errStoppedAfterFork, "a would get the value 1")
+
+	all, err := sketch("ab=1 ac=0 dx=0", stopAtX).examples((&Chosen{}).stepsOf)
+	require.NoError(t, err)
+	assert.Len(t, all, 2)
+}
+
 func TestAStepHasWholeCharacters(t *testing.T) {
 	text := &transcript{edges: map[int32][]byte{1: []byte("5€")[:3], 2: []byte("5€!")[3:]}}
 	assert.Equal(t, []any{"5", "€!"}, (&Chosen{}).label(sketch("ab=1 ac=0", nil), []int32{1, 2}, text).completions)

@@ -1,10 +1,26 @@
 package export
 
 import (
+	"errors"
 	"slices"
 
 	"focus/dataset"
+	"focus/rollout"
 )
+
+var errStoppedAfterFork = errors.New("the search has stopped paths by `chance` after a fork, so the value of that fork " +
+	"would be wrong: export steps and pairs from a run without `chance`")
+
+// stopsAfterFork reports whether a lot has stopped a path after a fork other than the root, whose value is never written.
+//
+// The paths that go on are no fair sample, and the run does not store which lots they have survived. It would not help to
+// leave out such forks, because those that remain are the ones at which nothing has looked lost.
+func (t tree) stopsAfterFork() bool {
+	isFork := func(id int32) bool { return len(t[id].children) > 1 }
+	return slices.ContainsFunc(t, func(n *node) bool {
+		return n.hasAllRows() && n.lastRow().StopReason == rollout.StopLot && slices.ContainsFunc(n.lastRow().Branch[1:], isFork)
+	})
+}
 
 // estimate is the mean reward of independent continuations of a node. The column `value` of the run would not do:
 // it depends on the job's credit, and can be the guess of a value model.

@@ -160,8 +160,8 @@ def check_description(found: Findings, run: Run, got: Json) -> None:
 
 
 def exported(run: Run) -> dict[tuple[str, str], Rollout]:
-    """Returns the successes that are not truncated, by rollout and agent."""
-    whole = [r for r in run.rollouts if not r.last["truncated"]]
+    """Returns the successes that are not truncated or stopped, by rollout and agent."""
+    whole = [r for r in run.rollouts if not (r.last["truncated"] or r.stopped)]
     return {
         (r.last["rollout_id"], agent): r
         for r in whole
