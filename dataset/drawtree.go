@@ -78,7 +78,7 @@ func (p *pen) head(v *TreeView) {
 			trained++
 		}
 		if n.Reward != nil && cmp.Or(n.role, figures.Counted) == figures.Counted {
-			scored, sum = scored+1, sum+*n.Reward
+			scored, sum = scored+1, sum+*cmp.Or(n.estimatedReward, n.Reward)
 		}
 	}
 	text := fmt.Sprintf("%d rollouts, %d trained; %d scored", ends, trained, scored)

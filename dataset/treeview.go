@@ -81,6 +81,8 @@ type NodeView struct {
 
 	// role is that of the rollout, or empty.
 	role figures.Role
+	// estimatedReward is [Info].EstimatedReward of the rollout.
+	estimatedReward *float64
 }
 
 // Tree returns the tree of the task with this id, or the tree whose id begins
@@ -224,6 +226,7 @@ func (v *TreeView) add(s *Sample, at map[int32]*NodeView, seen map[place]bool) {
 	if end := at[s.Branch[len(s.Branch)-1]]; end != nil {
 		end.Rollout, end.Probe = s.RolloutID, s.Kind == KindProbe
 		end.role = s.role()
+		end.estimatedReward = s.Info.EstimatedReward
 		if !s.Valid && !s.Unused() && end.Invalid == "" {
 			end.Invalid = s.Info.Invalid
 		}

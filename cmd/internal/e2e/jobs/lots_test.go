@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -60,6 +61,8 @@ func TestARowKeepsItsRewardAndAMeanCountsASurvivorForTheStopped(t *testing.T) {
 			total := float64(stopped)*c.stopped + float64(16-stopped)*c.estimate
 			assert.InDelta(t, total, sum.Reward, 1e-9)
 			assert.InDelta(t, total/16, storedSummary(t, out).MeanReward, 1e-9)
+			_, drawn, _ := focus(t, "inspect", out, "--tree", string(rowsOfRun(t, out)[0].TreeID))
+			assert.Contains(t, drawn, fmt.Sprintf("mean reward %.3g;", total/16))
 			assert.Empty(t, textsOfCode(sum, notice.GradientBiased))
 		})
 	}
