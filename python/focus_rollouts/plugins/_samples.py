@@ -55,6 +55,7 @@ class Sample:
     truncated: bool = False
     ends_cut: bool = False  # True if a training sequence of the rollout ends with a truncated reply.
     scored: bool = False  # True if `reward` is the rollout's own reward, and not a mean that stands in for it.
+    estimated: bool = False  # True if `reward` makes up for the paths that a lot has stopped. `rewards` never do.
     # The routed experts of each token of the prompt and the response, except for the last token.
     experts: NDArray[Any] | None = None
     kept: Sets | None = None  # the sampling mask of the response
@@ -140,6 +141,21 @@ def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list
     return [s if s.trained else dataclasses.replace(s, experts=experts, kept=kept) for s in samples]
 
 
+def estimated_reward(row: Row) -> float | None:
+    """Returns `info.estimated_reward`, which a row has only if its rollout has met a lot of its search."""
+    return stored_info(row).get("estimated_reward") if '"estimated_reward"' in (row.get("info") or "") else None
+
+
+def counted_reward(row: Row) -> float | None:
+    """Returns what the row's rollout adds to a trainer's mean reward, and shows to its filter of equal rewards.
+
+    A survivor of a lot counts for the stopped paths too. With its own reward, a filter would drop the groups in which it
+    has won like all others, and keep those in which it was stopped.
+    """
+    estimated = estimated_reward(row)
+    return rollout_reward(row) if estimated is None else estimated
+
+
 def scored(group: Sequence[Row]) -> list[list[Sample]]:
     """Returns the trainable sequences of each rollout of a group that has a reward.
 
@@ -148,13 +164,13 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
     is kept, and is logged with the mean reward of its group.
     """
     found: list[list[Sample]] = []
-    ends = [rollout_reward(row) for row in group if row["is_last_row"] and row["kind"] != "value-probe"]
+    ends = [counted_reward(row) for row in group if row["is_last_row"] and row["kind"] != "value-probe"]
     known = [reward for reward in ends if reward is not None]
     for rows in rollouts(group) if group else ():
         last = rows[-1]
         # The reward of the whole rollout is only for the trainer's log. The advantages come from the rewards of the
         # agents, if they have their own.
-        whole, agents = rollout_reward(last), agent_rewards(last)
+        whole, agents = counted_reward(last), agent_rewards(last)
         trained = list(filter(trainable, rows))
         if whole is None and not trained or last["kind"] == "value-probe":
             continue
@@ -176,6 +192,7 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
                     truncated=truncated,
                     ends_cut=ends_cut,
                     scored=own,
+                    estimated=estimated_reward(last) is not None,
                     group=last["group_id"],
                     number=len(found),
                 )

@@ -69,6 +69,7 @@ _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", 
 # estimator both run in the trainer's process. The rewards are not changed.
 _advantages: dict[str, torch.Tensor] = {}
 _FILTER_OF_AGENTS = "algorithm.filter_groups compares whole rollouts, and the agents have their own scores: switch it off, and set credit.drop_zero_spread in the job"
+_FILTER_OF_LOTS = "algorithm.filter_groups.metric names a reward that leaves out the paths which the search stops by `chance`: use seq_reward"
 
 
 def _estimate(response_mask: torch.Tensor, index: Sequence[str], **_: object) -> tuple[torch.Tensor, torch.Tensor]:
@@ -241,6 +242,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         filter of groups decides by these values.
         """
         refuse("verl", {_FILTER_OF_AGENTS: self._filtered_by and has_agent_scores(group)})
+        is_named = any(self._filtered_by in rows[0].rewards for rows in group)
+        refuse("verl", {_FILTER_OF_LOTS: is_named and any(rows[0].estimated for rows in group)})
         rewards = [rows[0].reward + (self._buffer.penalty(rows[0].sampled) if self._buffer else 0) for rows in group]
         values = [_metric(self._filtered_by, rows[0], reward) for rows, reward in zip(group, rewards)]
         # A rollout of a tree may have no reward. It gets the metric of another rollout, so that it adds no variance to

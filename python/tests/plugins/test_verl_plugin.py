@@ -19,6 +19,7 @@ import runs
 import torch
 import yaml
 from focus_rollouts import JobError
+from focus_rollouts.plugins._samples import blank
 from plugged import (
     BROKEN,
     BY_TOKEN,
@@ -456,6 +457,15 @@ class VerlPluginTest(VerlTrainerTest):
         trainer = self.trainer("algorithm.filter_groups={enable: true, metric: score}", set=self.game(), server=server)
         self.addCleanup(trainer.agent_loop_manager._player.close)
         self.assertRaisesRegex(ValueError, "filter_groups compares whole rollouts", trainer._add_prompts_to_generate, 4)
+
+    def test_beside_lots_its_filter_takes_only_the_whole_reward(self):
+        winner = dataclasses.replace(blank(1.0), scored=True, rewards={"judge": 1.0, "acc": 1.0})
+        group = [[winner], [dataclasses.replace(winner, reward=4.0, estimated=True)]]
+        manager = self.trainer("algorithm.filter_groups={enable: true, metric: acc}").agent_loop_manager
+        self.addCleanup(manager._player.close)
+        self.assertRaisesRegex(ValueError, "use seq_reward", manager._as_verl_scores, group)
+        manager._filtered_by = "seq_reward"
+        self.assertEqual([rows[0].rewards["seq_reward"] for rows in manager._as_verl_scores(group)], [1, 4])
 
     def test_a_length_above_the_window_of_the_servers(self):
         self.step(self.trainer("actor_rollout_ref.rollout.prompt_length=100000"))

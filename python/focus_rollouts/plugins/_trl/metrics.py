@@ -7,11 +7,10 @@ import math
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ..._agents import rollout_reward
 from ..._large import stored_info
 from ...groups import rollouts
 from ...row import Row, trainable
-from .._samples import sample_of
+from .._samples import counted_reward, sample_of
 from .advantages import deviation, mean
 from .generation import Record
 from .internals import Internals, redact_secrets
@@ -29,7 +28,7 @@ class Completion:
         turns = [turn for one in infos for turn in one["turns"] or () if "fold" not in turn]
         self.length: int = sum(turn["n"] for turn in turns)
         self.clipped = bool(turns) and turns[-1]["finish"] == "length"
-        reward = rollout_reward(rows[-1])
+        reward = counted_reward(rows[-1])
         self.reward = math.nan if reward is None else reward
         self.parts: list[dict[str, Any]] = infos[-1].get("rewards") or []
         self.rewards = [(part["name"], math.nan if part.get("value") is None else part["value"]) for part in self.parts]
