@@ -3,6 +3,8 @@ package method
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -104,6 +106,34 @@ context = A(`+c.arguments+")")
 		assert.Empty(t, b.noted(t), name)
 	}
 	assert.Empty(t, b.notices.String())
+}
+
+func TestASubclassKeepsTheRulesOfItsBaseAndItsJob(t *testing.T) {
+	b := newManagerBench(t, python.Config{})
+	extend := func(base contexts.Manager, ofJob contexts.Trigger, class string) contexts.Manager {
+		c := ManagerConfig{Build: func(string) (contexts.Manager, error) { return base, nil }}
+		b.files++
+		c.Path = filepath.Join(b.dir, fmt.Sprintf("m%d.py", b.files))
+		require.NoError(t, os.WriteFile(c.Path, []byte(managerPrelude+"\n"+class), 0o600))
+		m, err := b.job.NewManager(t.Context(), c, ofJob)
+		require.NoError(t, err)
+		return m
+	}
+	base, err := contexts.NewSummarize(contexts.SummarizeConfig{Trigger: contexts.Turns{Every: 1}})
+	require.NoError(t, err)
+	const class = "class A(Summarize):\n    max_tokens = 90\n"
+	triggerOf := func(m contexts.Manager) contexts.Trigger { return m.(*manager).Trigger }
+
+	assert.Equal(t, contexts.Turns{Every: 5}, triggerOf(extend(base, contexts.Turns{Every: 5}, class)))
+	assert.Nil(t, triggerOf(extend(base, nil, class+"class T(Trigger):\n    fires = lambda *_: False\ncontext = A(trigger=T())")))
+	assert.True(t, contexts.Members(extend(contexts.WithoutStep(base), nil, class))[0].NoStep)
+
+	members := contexts.Members(extend(contexts.AppendOnly{}, nil, "class A(AppendOnly):\n    max_tokens = 90"))
+	require.Len(t, members, 2)
+	assert.Equal(t, contexts.AppendOnly{}, BaseOf(members[0].Manager))
+	own := members[1].Manager.(*manager)
+	assert.Same(t, own, BaseOf(own))
+	assert.Zero(t, own.MaxNotesTokens(nil))
 }
 
 func foldsOf(s rollout.State) []*rollout.Turn {
