@@ -115,6 +115,7 @@ func (o evalOptions) plan(r *job.Registry, file, model string) (*evaluation, err
 		return nil, err
 	}
 	e.plan.Fewer = true
+	e.plan.AnyCredit = true
 	if !o.keepSearch {
 		e.plan.Config.Value = config.Section{} // a value model only serves the search
 	}

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
+	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/notice"
@@ -66,6 +68,25 @@ func TestARowKeepsItsRewardAndAMeanCountsASurvivorForTheStopped(t *testing.T) {
 			assert.Empty(t, textsOfCode(sum, notice.GradientBiased))
 		})
 	}
+}
+
+func TestAnEvaluationKeepsASearchWithLots(t *testing.T) {
+	t.Parallel()
+	out := newDir(t)
+	file := walkingJob(t, threeSteps, "credit: rloo")
+	code, printed, errs := focus(t, "eval", file, lotSearch(t, "0.25"), "--keep-search", "--json", "--out", out)
+	require.Equal(t, cmd.ExitDone, code, errs)
+	var report evaluate.Report
+	require.NoError(t, json.Unmarshal([]byte(printed), &report))
+	// Each rollout earns 1 in its first turn, and a survivor 5 more.
+	want := 1.0
+	for _, row := range rowsOfRun(t, out) {
+		if row.StopReason != rollout.StopLot {
+			want += 5 / 0.25 / 16
+		}
+	}
+	require.Greater(t, want, 1.0)
+	assert.InDelta(t, want, *report.Results[0].MeanReward, 1e-9)
 }
 
 func TestAJobRefusesALotThatCannotBeRight(t *testing.T) {

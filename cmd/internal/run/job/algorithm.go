@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/method"
@@ -35,6 +36,9 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 	}
 	d.Branches = a.Strategy.Inner()
 	a.Estimate, errCredit = r.Estimators.Build(*d, c.Credit)
+	if p.AnyCredit {
+		a.Estimate.Estimate = withTDForLots(a.Estimate.Estimate)
+	}
 	if errSearch == nil && KindOf(&r.Estimators, c.Credit).ForCritic {
 		errSearch = c.Search.Under(a.checkForCritic(KindOf(&r.Strategies, c.Search)))
 	}
@@ -48,6 +52,18 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 		errValue = cmp.Or(errValue, err)
 	}
 	return []error{errSearch, errCredit, errValue}
+}
+
+// withTDForLots gives each tree with a lot to td, which accepts all of them. The other trees keep their advantages, so
+// that an evaluation of an earlier release can be resumed.
+func withTDForLots(estimate func(credit.Tree) (*credit.Credit, error)) func(credit.Tree) (*credit.Credit, error) {
+	td := credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}
+	return func(t credit.Tree) (*credit.Credit, error) {
+		if slices.ContainsFunc(t.Nodes, func(n credit.Node) bool { return n.Chance != 0 }) {
+			return td.Estimate(t)
+		}
+		return estimate(t)
+	}
 }
 
 // checkForCritic refuses a search whose returns are no fair samples of the policy's values.

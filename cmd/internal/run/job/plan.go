@@ -36,6 +36,8 @@ type Plan struct {
 	Warnings *notice.Channel
 	// Fewer allows a source to have fewer tasks than tasks.count asks for. The job then plays all tasks that there are.
 	Fewer bool
+	// AnyCredit says that nobody reads the advantages, so the estimator must refuse no search.
+	AnyCredit bool
 	// ForcesFolds lets each context manager fold once in a rollout, whatever its trigger says.
 	ForcesFolds bool
 	// PictureFolder is the default of tasks.picture_folder. Empty means the folder of the dataset's file.
