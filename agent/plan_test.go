@@ -141,3 +141,31 @@ func TestAPlanKeepsMessagesAsTheyAreWhenItIsUsed(t *testing.T) {
 		}
 	}
 }
+
+func TestPlannedNotesLeaveJustEnoughForAReply(t *testing.T) {
+	for _, maxTokens := range []int{1, 100} {
+		b := budget{tokens: allowance{limit: 1000}, maxTokens: maxTokens}
+		most := 1000 - max(1, b.tokensForReply(b.tokens))
+		assert.True(t, b.holdsNotes(most), maxTokens)
+		assert.False(t, b.holdsNotes(most+1), maxTokens)
+	}
+}
+
+func TestAPlanAsksWithItsOwnSeedsAndWithoutASession(t *testing.T) {
+	st := stepOf(t, nil, planning{})
+	st.state.Env = "session"
+	*st.state = st.state.WithTurn(&rollout.Turn{})
+	require.NoError(t, st.planAhead(t.Context()))
+	p := st.currentPlan()
+	var got contexts.Compaction
+	p.Ask = func(_ context.Context, c contexts.Compaction) (contexts.Result, error) {
+		got = c
+		return contexts.Result{}, nil
+	}
+	_, err := p.ask(t.Context(), st.agent, "3")
+	require.NoError(t, err)
+	assert.Equal(t, "3/planned", got.Rollout.Branch)
+	assert.Nil(t, got.State)
+	assert.Nil(t, got.Rollout.Env)
+	assert.Len(t, slices.Collect(got.Agent.(*Agent).cfg.before), 1, "the request can continue the arrays of these turns")
+}

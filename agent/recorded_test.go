@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
+	"focus/internal/legacy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -156,4 +157,23 @@ func TestTheRolloutTakesTheSessionOfASubAgent(t *testing.T) {
 
 	action.Transition.Outcome = new(math.NaN())
 	assert.ErrorContains(t, st.takeSession(asked), "NaN")
+}
+
+func TestAManagerCanKeepARecordedQuestionOutOfTraining(t *testing.T) {
+	s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		turn, err := c.AskOne(ctx, say("a"))
+		require.NoError(t, err)
+		own := new(*turn)
+		own.Conversation = &rollout.Conversation{Unused: string(rollout.UnusedUntrained)}
+		return contexts.Result{Unchanged: true, Turns: []*rollout.Turn{own}}, nil
+	})
+	texts, _ := askedIn(s)
+	assert.Equal(t, []string{"a" + string(rollout.UnusedUntrained)}, texts)
+}
+
+func TestARunOfAnEarlierReleaseRecordsActions(t *testing.T) {
+	s := playOnce(t, Config{Legacy: legacy.Behaviors{UnrecordedQuestions: true}}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		return contexts.Result{Unchanged: true}, delegate(ctx, c, add(10))
+	})
+	assert.Equal(t, 1, s.Tagged(rollout.TagFold))
 }

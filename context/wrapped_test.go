@@ -27,7 +27,7 @@ func TestAsLooksThroughEachKindOfWrapper(t *testing.T) {
 	_, ok = contexts.As[contexts.OverflowCompactor](struct {
 		contexts.Manager
 		contexts.Compactor
-	}{contexts.Base{}, contexts.KeepRecent{}})
+	}{contexts.Base{}, struct{ contexts.Compactor }{contexts.KeepRecent{}}})
 	assert.True(t, ok, "an embedded Compactor")
 
 	loop := &struct{ contexts.Manager }{}

@@ -252,6 +252,9 @@ context = A(trigger=Turns(1), max_folds=1)`)
 	r := reading{notes: oddCall("store", `{"name":"its","text":"2"}`), replies: []string{readPage("a"), "NOTES", oddCall("recall", `{"name":"its"}`), "done"}}
 	assert.Regexp(t, `</tool_call> 2 done$`, briefRows(r.play(t, newWorkspace(t), m)))
 	assert.Contains(t, b.noted(t), "['before', 'its']")
+
+	m = b.load(t, "\nclass A(Summarize):\n    max_tokens = 900\ncontext = A(trigger=Turns(1), max_folds=1)")
+	assert.Regexp(t, `</tool_call> 2 done$`, briefRows(r.play(t, newWorkspace(t), m)), "the user's code has not used the workspace")
 }
 
 func TestAManagerCanSetOnlyDefaults(t *testing.T) {
