@@ -84,7 +84,7 @@ func managerFault(m contexts.Manager) error {
 		return fmt.Errorf("the context manager %T embeds a list, which Combine and WithoutStep make: wrap the managers of that list, or combine it with them", m)
 	}
 	if lacksPointer(m) {
-		return fmt.Errorf("the context manager %T has a method Compact with a pointer receiver: pass a pointer", m)
+		return fmt.Errorf("the context manager %T has Compact or ShouldCompact with a pointer receiver: pass a pointer", m)
 	}
 	if w, ok := contexts.As[unwrapper](m); ok && contexts.Compacts(w.Unwrap()) && !contexts.Compacts(m) {
 		return fmt.Errorf("the context manager %T embeds a Base without a Trigger, which hides the trigger of the manager that it wraps: embed that manager instead", m)
@@ -101,13 +101,15 @@ func isCompactor(member contexts.Member) bool {
 	return ok
 }
 
-// lacksPointer reports whether the agent would call the Compact of a wrapped manager, and pass over that of the wrapper,
-// because the wrapper is no pointer.
+// lacksPointer reports whether the agent would call the Compact or the ShouldCompact of a wrapped manager, and pass over
+// that of the wrapper, because the wrapper is no pointer.
 func lacksPointer(m contexts.Manager) bool {
-	if _, own := m.(compacter); own || !contexts.Compacts(m) {
-		return false
+	onlyOfPointer := func(method reflect.Type) bool {
+		value := reflect.TypeOf(m)
+		return !value.Implements(method) && reflect.PointerTo(value).Implements(method)
 	}
-	return reflect.PointerTo(reflect.TypeOf(m)).Implements(reflect.TypeFor[compacter]())
+	isPassedOver := onlyOfPointer(reflect.TypeFor[compacter]()) || onlyOfPointer(reflect.TypeFor[shouldCompacter]())
+	return isPassedOver && contexts.Compacts(m)
 }
 
 // newCompactor takes each method from the outermost manager that has it.

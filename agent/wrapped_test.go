@@ -408,10 +408,15 @@ func TestAWrapperWithABaseNeedsATriggerOnlyIfItHidesOne(t *testing.T) {
 	}
 }
 
+type dueByPointer struct{ contexts.Manager }
+
+func (*dueByPointer) ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool { return false }
+
 func TestAWrapperThatCannotWorkIsRefused(t *testing.T) {
 	recent := contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.Turns{}}}
 	var missing *contexts.Summarize
 	for want, m := range map[string]contexts.Manager{
+		"with a pointer receiver":          dueByPointer{recent},
 		"pass a pointer":                   compactByPointer{recent},
 		"hides the trigger":                besideBase{held: recent},
 		"wrap the managers of that list":   struct{ contexts.Manager }{contexts.WithoutStep(recent)},

@@ -55,7 +55,7 @@
 // # A wrapper
 //
 // A manager that embeds another one, also as the interface [Manager], has all its abilities. Where both have a method,
-// the outer one is called. This one counts the folds of any manager:
+// the outer one is called. This one counts the folds of a manager that compacts:
 //
 //		type counted struct {
 //			contexts.Manager
