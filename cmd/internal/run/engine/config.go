@@ -140,6 +140,8 @@ type Config struct {
 	Starved func() bool
 	// NeedsSplit returns the value of [tally.Moment].NeedsSplit. It can be nil.
 	NeedsSplit func() bool
+	// AwaitsShared returns the value of [tally.Moment].AwaitsShared. It can be nil.
+	AwaitsShared func() bool
 	// Sample is called again and again with what the run is doing at that moment, and with the time since the previous
 	// sample. It can be nil.
 	Sample func(tally.Moment, time.Duration)

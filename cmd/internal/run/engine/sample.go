@@ -42,6 +42,7 @@ func (e *engine) sample() (end func()) {
 			m := e.moment()
 			m.Busy = m.Busy || e.Starved != nil && e.Starved()
 			m.NeedsSplit = e.NeedsSplit != nil && e.NeedsSplit()
+			m.AwaitsShared = e.AwaitsShared != nil && e.AwaitsShared()
 			if e.governor != nil {
 				m.Short = e.governor.shortOf()
 			}

@@ -30,6 +30,8 @@ type memoryFeed struct {
 	before   map[rollout.TreeID]Outcome
 	deferred []placedPick
 	ended    chan struct{}
+	// awaitsShared says that the next task cannot begin, because it must see the additions of a running group.
+	awaitsShared atomic.Bool
 
 	mu      sync.Mutex
 	memory  *order.Memory
@@ -159,6 +161,7 @@ func (m *memoryFeed) deferNext() bool {
 	if m.shared != nil {
 		var ok bool
 		turn, ok = m.shared.Begin()
+		m.awaitsShared.Store(!ok)
 		if !ok {
 			return false
 		}

@@ -221,6 +221,22 @@ func TestAJobWithSharedNumbersKeepsManyGroupsInFlight(t *testing.T) {
 	})
 }
 
+func TestAJobThatWaitsForSharedNumbersAsksForNoReplicas(t *testing.T) {
+	for tasks, want := range map[int]string{8: "servers", 100: "methods"} {
+		synctest.Test(t, func(t *testing.T) {
+			j := &rememberingJob{tasks: tasks, epochs: 1}
+			r := j.registry(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+				time.Sleep(time.Second)
+				return answering(ctx, c)
+			}, byDifficulty)
+			dir := t.TempDir()
+			sum, err := resumed(t, r, j.text(t), dir, "run.concurrency=4096").Run(t.Context(), Options{Out: dir, Resume: true})
+			require.NoError(t, err)
+			assert.Equal(t, want, sum.Bound.By, "%d tasks", tasks)
+		})
+	}
+}
+
 func TestAReplayGivesASearchTheMemoryThatItHad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := &rememberingJob{tasks: 20, epochs: 3, usesState: true}

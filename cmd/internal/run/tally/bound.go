@@ -27,6 +27,8 @@ type Moment struct {
 	// NeedsSplit says that rollouts wait for the Python process of their group, and that env.split_groups would let
 	// them use an idle one.
 	NeedsSplit bool
+	// AwaitsShared says that the next group waits for what an earlier one adds to the shared numbers of the search.
+	AwaitsShared bool
 }
 
 // Resource is a part of the machine that each rollout takes some of.
@@ -51,7 +53,7 @@ const (
 
 // Spent adds up moments, in seconds.
 type Spent struct {
-	total, full, queued, held, busy, unwritten, cacheFull, paused, needsSplit float64
+	total, full, queued, held, busy, unwritten, cacheFull, paused, needsSplit, awaitsShared float64
 	// short has the part of full in which a resource held the limit down.
 	short map[Resource]float64
 }
@@ -91,6 +93,9 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 	}
 	if m.NeedsSplit {
 		s.needsSplit += t
+	}
+	if m.AwaitsShared && !m.Full {
+		s.awaitsShared += t
 	}
 }
 
@@ -253,6 +258,10 @@ func (s Spent) Bound(p Parts, a Account) Bound {
 		return Bound{"focus", "it rendered prompts and parsed replies", longest / waited, moreCores()}
 	case longest == t.Reward:
 		return Bound{"rewards", "rollouts waited for them", longest / waited, p.Rewards}
+	case s.awaitsShared > half:
+		// The servers have no queue, so more replicas would be idle too.
+		remedy := Change("a longer job runs more groups at once; or remove `shared` from the", "search", "")
+		return Bound{"methods", "groups waited for the shared numbers of earlier ones", s.awaitsShared / s.total, remedy}
 	case s.full > half && p.Remote:
 		return s.limited(cmp.Or(p.Fixed, FixedByKey), "")
 	}
