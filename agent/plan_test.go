@@ -113,7 +113,9 @@ func TestOnlyTheRewritesSinceAPlanCanEndIt(t *testing.T) {
 
 func TestAPlanKeepsMessagesAsTheyAreWhenItIsUsed(t *testing.T) {
 	type messages = []rollout.Message
-	task, notes, later := rollout.User("task"), rollout.User("notes"), rollout.User("later")
+	task := rollout.User("task")
+	notes := rollout.User("notes")
+	later := rollout.User("later")
 	result := rollout.Message{Role: rollout.RoleTool, ToolCallID: "1", Content: "long"}
 	masked := rollout.Message{Role: rollout.RoleTool, ToolCallID: "1", Content: "gone", Masked: true}
 	ofOtherCall, ofOtherRole := masked, masked

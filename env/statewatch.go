@@ -105,7 +105,8 @@ func noteEffect[S any](w *resetWatch, before *S, effect *Effect[S]) {
 // forgets reports whether the tool seems to forget a state of the type t. Numbers can come to zero in the usual course,
 // as a counter or a position does. They count only if the tool has never returned anything else.
 func (w *resetWatch) forgets(t reflect.Type) bool {
-	return w.hasReset.Load() && !(w.hasKept.Load() && hasOnlyNumbers(t))
+	mayCountToZero := w.hasKept.Load() && hasOnlyNumbers(t)
+	return w.hasReset.Load() && !mayCountToZero
 }
 
 func hasOnlyNumbers(t reflect.Type) bool {

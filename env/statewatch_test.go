@@ -19,8 +19,8 @@ func TestAStateIsComparedOnlyWhenNoToolRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		type counts = map[string]int
 		var mu sync.Mutex
-		wait := env.NewTool("wait", "", func(_ context.Context, c env.Call[counts], a struct{ Seconds time.Duration }) (string, error) {
-			time.Sleep(a.Seconds * time.Second)
+		wait := env.NewTool("wait", "", func(_ context.Context, c env.Call[counts], a struct{ Seconds int }) (string, error) {
+			time.Sleep(time.Duration(a.Seconds) * time.Second)
 			mu.Lock()
 			defer mu.Unlock()
 			c.State["calls"]++

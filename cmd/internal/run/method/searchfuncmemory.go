@@ -23,7 +23,7 @@ func (p *funcPlanner) remember(t *search.FuncTree, run func() error) error {
 	var before json.RawMessage
 	if own.UsesState {
 		var err error
-		before, err = p.of.stateKey.read(given.State)
+		before, err = p.of.readState(given.State)
 		if err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func (p *funcPlanner) remember(t *search.FuncTree, run func() error) error {
 	after, errState := changedState(before, t.State)
 	refusal = cmp.Or(refusal, errState)
 	p.written.Additions = additions.List
-	p.written.State, p.writeErr = p.of.stateKey.replace(given.State, after)
+	p.written.State, p.writeErr = p.of.replaceState(given.State, after)
 	if refusal != nil {
 		p.writeErr = p.of.badValueAt(p.of.path, refusal)
 	}

@@ -41,14 +41,14 @@ func partsOfState(all string) (map[string]json.RawMessage, error) {
 	return parts, nil
 }
 
-// read returns the JSON of the search's part in the state of a task, or nil.
-func (k *stateKey) read(all string) (json.RawMessage, error) {
+// readState returns the JSON of the search's part in the state of a task, or nil.
+func (k *stateKey) readState(all string) (json.RawMessage, error) {
 	parts, err := partsOfState(all)
 	return parts[string(*k)], err
 }
 
-// replace returns the state of a task with a new part of the search. If own is empty, the state stays as it is.
-func (k *stateKey) replace(all string, own json.RawMessage) (string, error) {
+// replaceState returns the state of a task with a new part of the search. If own is empty, the state stays as it is.
+func (k *stateKey) replaceState(all string, own json.RawMessage) (string, error) {
 	if len(own) == 0 {
 		return all, nil
 	}

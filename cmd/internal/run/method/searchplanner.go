@@ -173,7 +173,7 @@ func (p *planner) addMemory(input *searchInput, m engine.Memory) (digest string,
 	p.stateBefore = m.State
 	input.Shared = m.Shared
 	if p.memory.State {
-		input.State, err = p.stateKey.read(m.State)
+		input.State, err = p.readState(m.State)
 	}
 	values, errValues := json.Marshal(input.Shared)
 	return digestOf(input.State, values), errors.Join(err, errValues)
@@ -181,7 +181,7 @@ func (p *planner) addMemory(input *searchInput, m engine.Memory) (digest string,
 
 // Written returns what the search has written up to its last step.
 func (p *planner) Written() (engine.Written, error) {
-	state, err := p.stateKey.replace(p.stateBefore, p.newState)
+	state, err := p.replaceState(p.stateBefore, p.newState)
 	return engine.Written{State: state, Additions: p.additions}, err
 }
 

@@ -46,7 +46,9 @@ func TestAllTreesOfAGameGiveItsTrueShare(t *testing.T) {
 		}
 		var all, withFailures Twins
 		for tree := range 8 * 8 * 8 {
-			a, b, last := trunks[tree%8], trunks[tree/8%8], trunks[tree/64]
+			a := trunks[tree%8]
+			b := trunks[tree/8%8]
+			last := trunks[tree/64]
 			all.add(twinsOf([]Trunk{a, b, last}, 4))
 			last.Rewards = last.Rewards[:1]
 			withFailures.add(twinsOf([]Trunk{a, b, last}, 4))
