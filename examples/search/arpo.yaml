@@ -8,5 +8,5 @@ tasks: {count: 16}
 env: {kind: calculator, split: heldout}
 policy: {kind: tinylm}
 search: {kind: arpo, vocabulary: 1152} # the number of your model's token ids
-credit: {value: leaf-mean} # as in the authors' loss, a turn counts once for each rollout through it
+credit: {kind: grpo, value: leaf-mean} # as in the authors' loss, a turn counts once for each rollout through it
 agent: {max_steps: 12, max_tokens: 96}

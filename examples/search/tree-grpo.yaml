@@ -6,5 +6,5 @@ tasks: {count: 32}
 env: {kind: calculator, split: heldout}
 policy: {kind: tinylm}
 search: {kind: tree-grpo}
-credit: {value: leaf-mean} # as in the authors' loss, a turn counts once for each rollout through it
+credit: {kind: tree-grpo, value: leaf-mean} # as in the authors' loss, a turn counts once for each rollout through it
 agent: {max_steps: 12, max_tokens: 96}

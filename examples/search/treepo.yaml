@@ -9,5 +9,5 @@ env: {kind: countdown, split: heldout}
 policy: {kind: tinylm}
 context: {kind: segments, tokens: 2}
 search: {kind: treepo}
-credit: {value: leaf-mean} # as in the authors' loss, a turn counts once for each rollout through it
+credit: {kind: subgroup, value: leaf-mean} # as in the authors' loss, a turn counts once for each rollout through it
 agent: {max_steps: 24}
