@@ -43,33 +43,33 @@ linters:
       - ^cmd/internal/cli/(parse|parse_test|parsecases|parsed|progress|progress_test|render|render_test|replay)\.go$
       - ^cmd/internal/cli/(run|schema|serve|shown|signal_test|summary|summary_test|tail|tasks|tasks_test|verify)\.go$
       - ^cmd/internal/cli/(view)\.go$
-      - ^cmd/internal/doctor/(considered_test|doc|doctor_test|examine|golden_test|models_test|report|rows_test)\.go$
-      - ^cmd/internal/doctor/(stops_test|template_test)\.go$
+      - ^cmd/internal/cli/doctor/(considered_test|doc|doctor_test|examine|golden_test|models_test|report)\.go$
+      - ^cmd/internal/cli/doctor/(rows_test|stops_test|template_test)\.go$
+      - ^cmd/internal/cli/evaluate/(doc|evaluate_test|result|stats|text)\.go$
+      - ^cmd/internal/cli/serve/(admit|admit_test|backend|check|completions|completions_test|config|doc|errors)\.go$
+      - ^cmd/internal/cli/serve/(errors_test|fields|fuzz_test|mailbox|metrics|order|prompt|reply|run|run_test)\.go$
+      - ^cmd/internal/cli/serve/(serve_test|server|stream|stream_test|utility|utility_test)\.go$
+      - ^cmd/internal/cli/view/(access|alarms|comparepage|conversation|doc|fold|format|histogram|live|metrics)\.go$
+      - ^cmd/internal/cli/view/(rolloutpage|run|runpage|search|server|text|textpart|tokens|treepage|view_test)\.go$
+      - ^cmd/internal/cli/view/browser/(browser_test|doc|large_test|pages_test)\.go$
+      - ^cmd/internal/cli/view/viewtest/(viewtest)\.go$
       - ^cmd/internal/e2e/jobs/(accept_test|credit_test|eval_test|folds_test|inspecttree_test|kit_test)\.go$
       - ^cmd/internal/e2e/jobs/(model_test|newenv_test|playonce_test|proposal_test|python_test|pythonenv_test)\.go$
       - ^cmd/internal/e2e/jobs/(rehearse_test|replay_test|resume_test|retries_test|reuse_test|run_test)\.go$
       - ^cmd/internal/e2e/jobs/(search_test|server_test|tail_test|train_test|value_test|view_test|worlds_test)\.go$
       - ^cmd/internal/e2e/killloop/(large|loop|main)\.go$
       - ^cmd/internal/e2e/openenv/(job_test)\.go$
-      - ^cmd/internal/evaluate/(doc|evaluate_test|result|stats|text)\.go$
-      - ^cmd/internal/kinds/(accept|contexts|contexts_test|credit|model|registry|reward|search|search_keys_test)\.go$
-      - ^cmd/internal/kinds/(search_kinds|value)\.go$
-      - ^cmd/internal/run/engine/(credit|credit_test|estimate|judge|logged_test|order)\.go$
-      - ^cmd/internal/run/job/(branch|branch_test|config|credit_test|damage_test|digest_test|doc|elsewhere)\.go$
-      - ^cmd/internal/run/job/(env_test|failure_test|job_test|judge_test|order_test|proposal_test|registry)\.go$
-      - ^cmd/internal/run/job/(replace_test|resume_test|reuse|stop_test|teach_test|unread_test|workspace_test)\.go$
-      - ^cmd/internal/run/rundir/(counts|metrics|replace|rundir_test)\.go$
-      - ^cmd/internal/run/shaping/(shaping)\.go$
-      - ^cmd/internal/run/tally/(tally|unread|unread_test)\.go$
-      - ^cmd/internal/run/trial/(actor|check|check_test|considered|games)\.go$
-      - ^cmd/internal/run/unread/(unread|unread_test)\.go$
-      - ^cmd/internal/serve/(admit|admit_test|backend|check|completions|completions_test|config|doc|errors)\.go$
-      - ^cmd/internal/serve/(errors_test|fields|fuzz_test|mailbox|metrics|order|prompt|reply|run|run_test)\.go$
-      - ^cmd/internal/serve/(serve_test|server|stream|stream_test|utility|utility_test)\.go$
-      - ^cmd/internal/view/(access|alarms|comparepage|conversation|doc|fold|format|histogram|live|metrics)\.go$
-      - ^cmd/internal/view/(rolloutpage|run|runpage|search|server|text|textpart|tokens|treepage|view_test)\.go$
-      - ^cmd/internal/view/browser/(browser_test|doc|large_test|pages_test)\.go$
-      - ^cmd/internal/view/viewtest/(viewtest)\.go$
+      - ^cmd/internal/engine/(credit|credit_test|estimate|judge|logged_test|order)\.go$
+      - ^cmd/internal/engine/shaping/(shaping)\.go$
+      - ^cmd/internal/engine/tally/(tally|unread|unread_test)\.go$
+      - ^cmd/internal/engine/unread/(unread|unread_test)\.go$
+      - ^cmd/internal/job/(branch|branch_test|config|credit_test|damage_test|digest_test|doc|elsewhere|env_test)\.go$
+      - ^cmd/internal/job/(failure_test|job_test|judge_test|order_test|proposal_test|registry|replace_test)\.go$
+      - ^cmd/internal/job/(resume_test|reuse|stop_test|teach_test|unread_test|workspace_test)\.go$
+      - ^cmd/internal/job/kinds/(accept|contexts|contexts_test|credit|model|registry|reward|search)\.go$
+      - ^cmd/internal/job/kinds/(search_keys_test|search_kinds|value)\.go$
+      - ^cmd/internal/job/rundir/(counts|metrics|replace|rundir_test)\.go$
+      - ^cmd/internal/job/trial/(actor|check|check_test|considered|games)\.go$
       - ^context/(append|append_test|base|branch_test|cases_test|doc|docs_test|env_test|errors|example_test)\.go$
       - ^context/(fold|foldenv|foldexact_test|foldtext|hooks_test|manager|operations|prefix|prefix_test)\.go$
       - ^context/(prefixcut_test|prefixphase|prefixresume_test|reasons_test|recent|recent_test|rehearse)\.go$
@@ -110,18 +110,19 @@ linters:
       - ^examples/module/(main|sums)\.go$
       - ^examples/tinylm/demos/(folds|folds_test|main|main_test)\.go$
       - ^examples/tinylm/rescore/(main)\.go$
-      - ^internal/child/(child|child_test|doc|guard|log)\.go$
+      - ^internal/client/child/(child|child_test|doc|guard|log)\.go$
+      - ^internal/client/hub/(cache|doc|download|environment|errors_test|fakehub_test|folder|hub_test|model)\.go$
+      - ^internal/client/hub/(request)\.go$
+      - ^internal/client/service/(client|doc|key|key_test|number)\.go$
       - ^internal/config/(config_test|decode|doc|document|errors|plain|registry|schema|short)\.go$
-      - ^internal/hub/(cache|doc|download|environment|errors_test|fakehub_test|folder|hub_test|model|request)\.go$
-      - ^internal/openenvtest/(server)\.go$
-      - ^internal/parsecases/(case|compare|doc|fuzz_test|read)\.go$
-      - ^internal/replies/(arrival|bench_test|damage_test|doc|frame|golden_test|header|key|load|log|log_test)\.go$
-      - ^internal/replies/(reply|reply_test|scan|sent|sent_test|source|source_test|step|steps|steps_test|values)\.go$
-      - ^internal/replies/(write)\.go$
-      - ^internal/service/(client|doc|key|key_test|number)\.go$
-      - ^internal/slowtest/(slowtest)\.go$
-      - ^internal/suggest/(suggest)\.go$
-      - ^internal/template/(template)\.go$
+      - ^internal/fault/suggest/(suggest)\.go$
+      - ^internal/resume/replies/(arrival|bench_test|damage_test|doc|frame|golden_test|header|key|load|log)\.go$
+      - ^internal/resume/replies/(log_test|reply|reply_test|scan|sent|sent_test|source|source_test|step|steps)\.go$
+      - ^internal/resume/replies/(steps_test|values|write)\.go$
+      - ^internal/testkit/openenvtest/(server)\.go$
+      - ^internal/testkit/parsecases/(case|compare|doc|fuzz_test|read)\.go$
+      - ^internal/testkit/slowtest/(slowtest)\.go$
+      - ^internal/turn/template/(template)\.go$
       - ^parser/(apertus|apriel|auto|bench_test|callarray|callobject|chunk|cohere|conformance_test|deepseek_v3)\.go$
       - ^parser/(deepseek_v31|detect|detect_test|dialect|doc|dsml|ernie45|example_test|fault|frame)\.go$
       - ^parser/(functionary_v31|fuzz_test|gemma4|gigachat3|glm|golden_test|granite3|granite4|harmony|hermes)\.go$

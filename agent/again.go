@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	contexts "focus/context"
-	"focus/internal/branchdata"
+	"focus/internal/turn/branchdata"
 	"focus/rollout"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

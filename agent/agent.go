@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/blame"
-	"focus/internal/kvslot"
+	"focus/internal/fault/blame"
+	"focus/internal/host/account"
+	"focus/internal/host/kvslot"
 	"focus/policy"
 	"focus/rollout"
 )

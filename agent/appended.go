@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/branchdata"
+	"focus/internal/turn/branchdata"
 	"focus/parser"
 	"focus/rollout"
 )

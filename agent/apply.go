@@ -7,10 +7,10 @@ import (
 	"time"
 
 	contexts "focus/context"
-	"focus/internal/account"
-	"focus/internal/branchdata"
-	"focus/internal/content"
-	"focus/internal/replytext"
+	"focus/internal/host/account"
+	"focus/internal/turn/branchdata"
+	"focus/internal/turn/content"
+	"focus/internal/turn/replytext"
 	"focus/rollout"
 )
 

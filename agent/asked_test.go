@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/legacy"
+	"focus/internal/resume/legacy"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

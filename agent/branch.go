@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/outside"
+	"focus/internal/host/account"
+	"focus/internal/resume/outside"
 	"focus/rollout"
 )
 

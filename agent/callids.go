@@ -1,7 +1,7 @@
 package agent
 
 import (
-	"focus/internal/callid"
+	"focus/internal/turn/callid"
 	"focus/rollout"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/branchdata"
+	"focus/internal/host/account"
+	"focus/internal/turn/branchdata"
 	"focus/rollout"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/legacy"
-	"focus/internal/replies"
-	"focus/internal/unmade"
+	"focus/internal/config/unmade"
+	"focus/internal/resume/legacy"
+	"focus/internal/resume/replies"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/envtest"
-	"focus/internal/outside"
-	"focus/internal/replay"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replay"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/pausetime"
+	"focus/internal/fault/blame"
+	"focus/internal/host/pausetime"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	contexts "focus/context"
-	"focus/internal/content"
-	"focus/internal/outside"
-	"focus/internal/replay"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replay"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/rollout"
 )

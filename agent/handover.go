@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/lazyregexp"
-	"focus/internal/outside"
-	"focus/internal/replay"
+	"focus/internal/host/account"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replay"
+	"focus/internal/text/lazyregexp"
 	"focus/policy"
 	"focus/rollout"
 )

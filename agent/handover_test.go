@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/envtest"
-	"focus/internal/branchdata"
-	"focus/internal/replay"
+	"focus/internal/resume/replay"
+	"focus/internal/turn/branchdata"
 	"focus/rollout"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env"
-	"focus/internal/replay"
-	"focus/internal/replies"
+	"focus/internal/resume/replay"
+	"focus/internal/resume/replies"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

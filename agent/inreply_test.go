@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	contexts "focus/context"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

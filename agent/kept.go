@@ -3,7 +3,7 @@ package agent
 import (
 	"slices"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

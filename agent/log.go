@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/outside"
-	"focus/internal/replies"
+	"focus/internal/host/account"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replies"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"focus/agent"
 	"focus/env"
-	"focus/internal/replies"
+	"focus/internal/resume/replies"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

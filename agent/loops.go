@@ -3,7 +3,7 @@ package agent
 import (
 	"slices"
 
-	"focus/internal/repetition"
+	"focus/internal/turn/repetition"
 	"focus/rollout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 	"focus/policy"
 	"focus/rollout"
 )

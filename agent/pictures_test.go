@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

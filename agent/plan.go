@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	contexts "focus/context"
-	"focus/internal/account"
-	"focus/internal/branchdata"
-	"focus/internal/content"
+	"focus/internal/host/account"
+	"focus/internal/turn/branchdata"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/rollout"
 )

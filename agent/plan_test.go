@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/branchdata"
+	"focus/internal/turn/branchdata"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

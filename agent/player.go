@@ -6,11 +6,11 @@ import (
 	"runtime/debug"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/kvslot"
-	"focus/internal/outside"
-	"focus/internal/replay"
-	"focus/internal/replies"
+	"focus/internal/host/account"
+	"focus/internal/host/kvslot"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replay"
+	"focus/internal/resume/replies"
 	"focus/rollout"
 )
 

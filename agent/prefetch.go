@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	contexts "focus/context"
-	"focus/internal/account"
-	"focus/internal/kvslot"
+	"focus/internal/host/account"
+	"focus/internal/host/kvslot"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/rollout"
 )

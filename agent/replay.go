@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/blame"
-	"focus/internal/branchdata"
-	"focus/internal/content"
-	"focus/internal/replay"
+	"focus/internal/fault/blame"
+	"focus/internal/host/account"
+	"focus/internal/resume/replay"
+	"focus/internal/turn/branchdata"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

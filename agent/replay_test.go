@@ -10,8 +10,8 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/content"
-	"focus/internal/replies"
+	"focus/internal/resume/replies"
+	"focus/internal/turn/content"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

@@ -9,9 +9,9 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/content"
-	"focus/internal/foldnotes"
-	"focus/internal/pairing"
+	"focus/internal/turn/content"
+	"focus/internal/turn/foldnotes"
+	"focus/internal/turn/pairing"
 	"focus/policy"
 	"focus/rollout"
 )

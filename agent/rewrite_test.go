@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/legacy"
+	"focus/internal/resume/legacy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

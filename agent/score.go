@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/internal/blame"
-	"focus/internal/logprobs"
-	"focus/internal/replies"
+	"focus/internal/fault/blame"
+	"focus/internal/resume/replies"
+	"focus/internal/turn/logprobs"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/blame"
-	"focus/internal/replies"
+	"focus/internal/fault/blame"
+	"focus/internal/resume/replies"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/policy/tinylm"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/giventext"
-	"focus/internal/logprobs"
+	"focus/internal/turn/giventext"
+	"focus/internal/turn/logprobs"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"

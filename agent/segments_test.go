@@ -11,8 +11,8 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/content"
-	"focus/internal/legacy"
+	"focus/internal/resume/legacy"
+	"focus/internal/turn/content"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"

@@ -7,8 +7,8 @@ import (
 	"maps"
 
 	contexts "focus/context"
-	"focus/internal/blame"
-	"focus/internal/branchdata"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/branchdata"
 	"focus/policy"
 	"focus/rollout"
 )

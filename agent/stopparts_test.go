@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/replytext"
+	"focus/internal/turn/replytext"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/content"
-	"focus/internal/replytext"
+	"focus/internal/turn/content"
+	"focus/internal/turn/replytext"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"

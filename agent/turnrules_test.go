@@ -10,8 +10,8 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/blame"
-	"focus/internal/picture"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/picture"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"

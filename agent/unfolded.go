@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	contexts "focus/context"
-	"focus/internal/branchdata"
-	"focus/internal/foldnotes"
+	"focus/internal/turn/branchdata"
+	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )
 

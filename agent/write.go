@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	contexts "focus/context"
-	"focus/internal/branchdata"
-	"focus/internal/giventext"
+	"focus/internal/turn/branchdata"
+	"focus/internal/turn/giventext"
 	"focus/policy"
 	"focus/rollout"
 )

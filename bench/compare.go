@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"time"
 
-	"focus/internal/measure"
+	"focus/internal/testkit/measure"
 )
 
 // Contender plays turns as fast as it can.

@@ -12,7 +12,7 @@ import (
 
 	"focus/agent"
 	"focus/env"
-	"focus/internal/replies"
+	"focus/internal/resume/replies"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/internal/direct"
+	"focus/internal/client/direct"
 )
 
 // RawConfig configures a raw client.

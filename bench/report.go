@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"focus/internal/measure"
+	"focus/internal/testkit/measure"
 )
 
 // Report has the results of several comparisons.

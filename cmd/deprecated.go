@@ -1,7 +1,7 @@
 package cmd
 
 import (
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	contexts "focus/context"
 	"focus/internal/config"
 )

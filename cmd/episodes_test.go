@@ -16,7 +16,7 @@ import (
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"

@@ -25,14 +25,13 @@ var layers = [][]string{
 	{"context"},
 	{"agent"},
 	{"bench"},
-	{"cmd/internal/run"},
-	{"cmd/internal/run/engine", "cmd/internal/run/rundir"},
-	{"cmd/internal/run/method"},
-	{"cmd/internal/run/job"},
-	{"cmd/internal/run/training", "cmd/internal/run/cluster"},
-	{"cmd/internal/run/jobapi", "cmd/internal/run/metrics"},
-	{"cmd/internal/bench", "cmd/internal/manual", "cmd/internal/messagetypes", "cmd/internal/doctor", "cmd/internal/evaluate", "cmd/internal/export", "cmd/internal/kinds", "cmd/internal/serve", "cmd/internal/view"},
-	{"cmd/internal/cli"},
+	{"cmd/internal/engine"},
+	{"cmd/internal/program"},
+	{"cmd/internal/job"},
+	{"cmd/internal/training", "cmd/internal/cluster"},
+	{"cmd/internal/cli/metrics", "cmd/internal/cli/heapgoal"},
+	{"cmd/internal/cli/bench", "cmd/internal/cli/doctor", "cmd/internal/cli/evaluate", "cmd/internal/cli/export", "cmd/internal/cli/manual", "cmd/internal/cli/serve", "cmd/internal/cli/view"},
+	{"cmd/internal/cli", "cmd/internal/messagetypes"},
 	{"cmd"},
 	{"cmd/internal/e2e", "examples/tinylm"}, // programs that run focus
 }
@@ -74,7 +73,7 @@ func packages(t *testing.T) map[string]goPackage {
 		require.NoError(t, list.Decode(&p))
 		all[strings.TrimPrefix(p.ImportPath, "focus/")] = p
 	}
-	require.Contains(t, all, "cmd/internal/run/engine")
+	require.Contains(t, all, "cmd/internal/engine")
 	return all
 }
 
@@ -87,8 +86,8 @@ func TestImportsPointDown(t *testing.T) {
 				other, below := layerOf(used)
 				assert.True(t, other == folder || below < layer, "%s imports %s", pkg, used)
 			} else if strings.HasPrefix(name, "github.com/nats-io/") {
-				assert.Equal(t, "cmd/internal/run/cluster/queue", pkg, "only the queue knows NATS")
-			} else if pkg == "cmd/internal/run/engine" {
+				assert.Equal(t, "cmd/internal/cluster/queue", pkg, "only the queue knows NATS")
+			} else if pkg == "cmd/internal/engine" {
 				assert.NotContains(t, []string{"os", "io/fs", "path/filepath", "flag"}, name, "the engine knows no file or flag")
 			}
 		}
@@ -119,7 +118,7 @@ func TestInternalHasOnlyWhatSeveralFoldersUse(t *testing.T) {
 		}
 	}
 	for pkg := range all {
-		if path.Dir(pkg) == "internal" && !slices.Contains(users[pkg], "internal") {
+		if strings.HasPrefix(pkg, "internal/") && strings.Count(pkg, "/") <= 2 && !strings.HasPrefix(pkg, "internal/sandbox/") && !slices.Contains(users[pkg], "internal") {
 			assert.Greater(t, len(users[pkg]), 1, "only %v uses %s: move it to the folder's own internal", users[pkg], pkg)
 		}
 	}

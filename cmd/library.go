@@ -10,10 +10,10 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/cli"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/env/reward"
-	"focus/internal/secret"
+	"focus/internal/fault/secret"
 	"focus/search"
 	"focus/search/credit"
 	"focus/search/value"

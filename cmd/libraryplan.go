@@ -13,12 +13,12 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/shaping"
+	"focus/cmd/internal/engine/shaping"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 	"focus/env/reward"
 	"focus/internal/config"
-	"focus/internal/unmade"
+	"focus/internal/config/unmade"
 	"focus/search"
 	"focus/search/credit"
 )

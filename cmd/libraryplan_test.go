@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	contexts "focus/context"
 	"focus/env/calculator"
 	"focus/parser"

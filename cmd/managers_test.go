@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"

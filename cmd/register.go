@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"focus/agent"
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"

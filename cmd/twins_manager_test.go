@@ -15,7 +15,7 @@ import (
 	"focus/cmd"
 	contexts "focus/context"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/rollout"
 )

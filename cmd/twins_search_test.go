@@ -18,7 +18,7 @@ import (
 	"focus/agent"
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 	"focus/search"

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 	"focus/search"
 )

@@ -1,9 +1,9 @@
 package cmd
 
 import (
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/engine"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/engine"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 	"focus/search/credit"
 )
 

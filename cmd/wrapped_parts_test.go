@@ -26,7 +26,7 @@ import (
 	"focus/env/remote"
 	"focus/env/reply"
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/openai"
 	"focus/policy/scripted"

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/blame"
-	"focus/internal/branchdata"
-	"focus/internal/content"
+	"focus/internal/fault/blame"
+	"focus/internal/host/account"
+	"focus/internal/turn/branchdata"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

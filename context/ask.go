@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/content"
-	"focus/internal/giventext"
+	"focus/internal/turn/content"
+	"focus/internal/turn/giventext"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"focus/env"
-	"focus/internal/account"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
+	"focus/internal/host/account"
 	"focus/policy"
 	"focus/rollout"
 )

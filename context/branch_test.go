@@ -16,7 +16,7 @@ import (
 	contexts "focus/context"
 	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"focus/internal/branchdata"
+	"focus/internal/turn/branchdata"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -9,8 +9,8 @@ import (
 
 	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/branchdata"
-	"focus/internal/legacy"
+	"focus/internal/resume/legacy"
+	"focus/internal/turn/branchdata"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"focus/env"
-	"focus/internal/foldnotes"
+	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"focus/context/internal/summary"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -12,7 +12,7 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

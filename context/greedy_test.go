@@ -8,7 +8,7 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env/notes"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/tinylm"
 	"focus/rollout"
 )

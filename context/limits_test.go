@@ -11,7 +11,7 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/legacy"
+	"focus/internal/resume/legacy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 	"focus/rollout"
 )
 

@@ -2,8 +2,8 @@ package contexts
 
 import (
 	"focus/context/internal/summary"
-	"focus/internal/content"
-	"focus/internal/picture"
+	"focus/internal/turn/content"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

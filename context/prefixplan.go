@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/internal/branchdata"
+	"focus/internal/turn/branchdata"
 	"focus/policy"
 	"focus/rollout"
 )

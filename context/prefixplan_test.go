@@ -18,8 +18,8 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/account"
-	"focus/internal/kvslot"
+	"focus/internal/host/account"
+	"focus/internal/host/kvslot"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"focus/internal/backoff"
+	"focus/internal/fault/backoff"
 )
 
 const (

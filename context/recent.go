@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"focus/context/internal/summary"
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 	"focus/rollout"
 )
 

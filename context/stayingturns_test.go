@@ -9,7 +9,7 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/legacy"
+	"focus/internal/resume/legacy"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"focus/env"
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -13,7 +13,7 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

@@ -7,7 +7,7 @@ import (
 	"reflect"
 
 	"focus/env"
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"reflect"
 
-	"focus/internal/embedded"
+	"focus/internal/config/embedded"
 	"focus/policy"
 	"focus/rollout"
 )

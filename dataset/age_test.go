@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

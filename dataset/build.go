@@ -3,7 +3,7 @@ package dataset
 import (
 	"fmt"
 
-	"focus/internal/outline"
+	"focus/internal/turn/outline"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 )
 
 // checkPictureSpans checks the column `pictures` of a sample or a node with n ids.

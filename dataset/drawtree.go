@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/figures"
+	"focus/internal/text/figures"
 )
 
 // Drawing says how a tree is drawn for a person.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
-	"focus/internal/figures"
-	"focus/internal/hint"
+	"focus/internal/text/figures"
+	"focus/internal/turn/hint"
 )
 
 func (e *Entry) role() figures.Role {

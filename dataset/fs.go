@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"focus/internal/stalefile"
+	"focus/internal/fault/stalefile"
 )
 
 // FS is the part of a file system that the writer needs. Tests use one that

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"iter"
 
-	"focus/internal/figures"
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 

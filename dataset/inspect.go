@@ -11,7 +11,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"focus/internal/largevalue"
+	"focus/internal/task/largevalue"
 	"focus/rollout"
 )
 

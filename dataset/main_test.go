@@ -3,7 +3,7 @@ package dataset_test
 import (
 	"testing"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestMain(m *testing.M) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 )
 
 // trackFiles prepares the stores of a run with a limit for deleting files.

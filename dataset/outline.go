@@ -9,8 +9,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/outline"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
+	"focus/internal/turn/outline"
 	"focus/rollout"
 )
 

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/outline"
+	"focus/internal/turn/outline"
 	"focus/rollout"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/goccy/go-json"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/largevalue"
-	"focus/internal/picture"
+	"focus/internal/task/largevalue"
+	"focus/internal/turn/picture"
 )
 
 // storedTask is a task in a run's rows that is large, or refers to large values in files. All rows that were read with

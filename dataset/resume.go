@@ -11,8 +11,8 @@ import (
 	"regexp"
 	"strings"
 
-	"focus/internal/notice"
-	"focus/internal/picture"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/internal/notice"
-	"focus/internal/picture"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/picture"
 )
 
 // ErrDeleted says that a shard has left the run since the manifest was read; see [Manifest].Deleted.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/foldnotes"
+	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )
 

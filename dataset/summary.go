@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/figures"
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 
-	"focus/internal/figures"
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 

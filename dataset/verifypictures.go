@@ -6,7 +6,7 @@ import (
 	"io/fs"
 
 	"focus/dataset/internal/hashsort"
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 )
 
 // notePictures remembers the pictures that the rows of a tree name.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
-	"focus/internal/notice"
-	"focus/internal/picture"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -3,7 +3,7 @@ package env
 import (
 	"context"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

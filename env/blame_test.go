@@ -15,7 +15,7 @@ import (
 
 	"focus/env"
 	"focus/env/internal/blametest"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/blame"
-	"focus/internal/picture"
-	"focus/internal/scoring"
-	"focus/internal/secret"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/secret"
+	"focus/internal/turn/picture"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

@@ -3,7 +3,7 @@ package env
 import (
 	"context"
 
-	"focus/internal/replies"
+	"focus/internal/resume/replies"
 	"focus/rollout"
 )
 

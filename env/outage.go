@@ -3,7 +3,7 @@ package env
 import (
 	"errors"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 type outage struct{ error }

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"focus/env/internal/toolpicture"
-	"focus/internal/content"
-	"focus/internal/picture"
+	"focus/internal/turn/content"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env"
-	"focus/internal/picture/picturetest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

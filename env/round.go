@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/internal/content"
-	"focus/internal/secret"
+	"focus/internal/fault/secret"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"focus/env/internal/fingerprint"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

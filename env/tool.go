@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"time"
 
-	"focus/internal/scoring"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

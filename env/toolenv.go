@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/defaults"
-	"focus/internal/notice"
-	"focus/internal/opening"
+	"focus/internal/config/defaults"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/opening"
 	"focus/rollout"
 )
 

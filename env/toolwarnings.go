@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"slices"
 
-	"focus/internal/notice"
-	"focus/internal/secret"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
 )
 
 // warnOfPanic tells the user of the first panic of a tool. The model only reads that the tool has crashed.

@@ -13,7 +13,7 @@ import (
 
 	"focus/env"
 	"focus/env/envtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/internal/template"
+	"focus/internal/turn/template"
 	"focus/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	chat "focus/internal/template"
+	chat "focus/internal/turn/template"
 	"focus/parser"
 	"focus/parser/parsertest"
 	"focus/rollout"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/template"
+	"focus/internal/turn/template"
 	"focus/parser/internal/response"
 	"focus/rollout"
 )

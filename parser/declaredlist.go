@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // callListToken matches one token of a python-call-list. The groups are a name, what follows it, the two kinds of

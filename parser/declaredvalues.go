@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 	"focus/parser/internal/pyregex"
 	"focus/parser/internal/response"
 )

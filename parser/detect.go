@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/template"
+	"focus/internal/turn/template"
 	"focus/rollout"
 )
 

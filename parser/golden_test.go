@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/goldens"
-	"focus/internal/parsecases"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/goldens"
+	"focus/internal/testkit/parsecases"
+	"focus/internal/testkit/slowtest"
 	"focus/parser"
 	"focus/parser/parsertest"
 	"focus/rollout"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/internal/template"
+	"focus/internal/turn/template"
 	"focus/rollout"
 )
 

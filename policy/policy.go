@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"time"
 
-	"focus/internal/notice"
-	"focus/internal/sampler"
-	"focus/internal/template"
+	"focus/internal/client/sampler"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/template"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"focus/internal/hint"
+	"focus/internal/turn/hint"
 	"focus/rollout"
 )
 

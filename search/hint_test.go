@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/hint"
+	"focus/internal/turn/hint"
 	"focus/rollout"
 )
 

@@ -3,7 +3,7 @@ package search
 import (
 	"testing"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestMain(m *testing.M) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/search/credit"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/embedded"
+	"focus/internal/config/embedded"
 )
 
 // Rewind plays independent rollouts. If they fail, it goes back to just before the mistake of a failed one, and

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"focus/internal/embedded"
+	"focus/internal/config/embedded"
 	"focus/rollout"
 )
 

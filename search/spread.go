@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"focus/internal/defaults"
-	"focus/internal/embedded"
+	"focus/internal/config/defaults"
+	"focus/internal/config/embedded"
 )
 
 // Spread lets the number of a task's rollouts depend on whether their returns differ. The zero value

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"focus/internal/embedded"
+	"focus/internal/config/embedded"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"focus/internal/embedded"
+	"focus/internal/config/embedded"
 )
 
 const (

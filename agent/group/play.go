@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"focus/agent"
-	"focus/internal/pausetime"
+	"focus/internal/host/pausetime"
 	"focus/rollout"
 	"focus/search"
 )

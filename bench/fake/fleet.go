@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"focus/internal/gpu"
+	"focus/internal/testkit/gpu"
 )
 
 // fleet is the replicas of one program.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"focus/internal/gpu"
+	"focus/internal/testkit/gpu"
 )
 
 // probeIDs is the longest prompt that does not count for a batch, because clients probe a server at their start.

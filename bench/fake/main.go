@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/hub"
+	"focus/internal/client/hub"
 	"focus/policy/tokenizer"
 )
 

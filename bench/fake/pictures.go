@@ -13,7 +13,7 @@ import (
 	"slices"
 	"sync"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

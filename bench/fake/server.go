@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/gpu"
+	"focus/internal/testkit/gpu"
 )
 
 // Server is the fake server as an [http.Handler].

@@ -1,4 +1,4 @@
-"""The proxy of verifiers with its train client. It speaks like cmd/internal/bench/gateway."""
+"""The proxy of verifiers with its train client. It speaks like cmd/internal/cli/bench/gateway."""
 
 import asyncio
 import os

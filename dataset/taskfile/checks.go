@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
 )
 
 // folders returns the task folders that a path stands for, or nil.

@@ -15,7 +15,7 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // indexer finds what a task needs to know about the other rows: their columns, and which rows have the same id. It only

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"focus/dataset/taskfile/internal/jsontext"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // Infinities returns a warning for each column in which an infinite number was read as null. It covers the same

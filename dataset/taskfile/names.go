@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/codetask"
+	"focus/internal/task/codetask"
 )
 
 // lowerName returns the name of a column in lower case, without spaces around it.

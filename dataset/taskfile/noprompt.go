@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/suggest"
+	"focus/internal/fault/suggest"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
 )
 
 // archiveColumn returns the column in which a row of Parquet or Arrow can have a task folder, or "".

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // noPictures is the value of [Columns].Pictures with which the model sees the images of no column.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/lazyregexp"
-	"focus/internal/picture"
+	"focus/internal/text/lazyregexp"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

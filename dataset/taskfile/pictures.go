@@ -13,7 +13,7 @@ import (
 
 	"focus/dataset/taskfile/internal/picturesource"
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset/taskfile/internal/picturesource"
-	"focus/internal/picture/picturetest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

@@ -9,8 +9,8 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/picturesource"
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/lazyregexp"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
+	"focus/internal/text/lazyregexp"
 )
 
 // rowPicture is a value of a row that may be a picture.

@@ -10,8 +10,8 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/codetask"
-	"focus/internal/lazyregexp"
+	"focus/internal/task/codetask"
+	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
 

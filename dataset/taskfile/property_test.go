@@ -14,7 +14,7 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"

@@ -15,8 +15,8 @@ import (
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
 	"focus/dataset/taskfile/internal/spool"
-	"focus/internal/codetask"
-	"focus/internal/taskfolder"
+	"focus/internal/task/codetask"
+	"focus/internal/task/taskfolder"
 	"focus/rollout"
 )
 

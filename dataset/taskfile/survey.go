@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"focus/dataset/taskfile/internal/jsontext"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // surveyRows is the most rows that are read when a data set is opened, so that their warnings are known at the start.

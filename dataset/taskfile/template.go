@@ -6,7 +6,7 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 
 	"github.com/tidwall/gjson"
 )

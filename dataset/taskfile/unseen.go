@@ -7,7 +7,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
 

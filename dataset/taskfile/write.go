@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

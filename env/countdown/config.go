@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"focus/env"
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 )
 
 // Config sets the difficulty.

@@ -12,7 +12,7 @@ import (
 
 	"focus/env"
 	"focus/env/envtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env"
-	"focus/internal/replies"
+	"focus/internal/resume/replies"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"focus/env/remote"
-	"focus/internal/service"
+	"focus/internal/client/service"
 )
 
 // Config says which server to use: one that focus starts, or one that runs already.

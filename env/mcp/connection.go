@@ -14,8 +14,8 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"focus/env/remote"
-	"focus/internal/blame"
-	"focus/internal/child"
+	"focus/internal/client/child"
+	"focus/internal/fault/blame"
 )
 
 // grace is how long a server that focus started may take to end.

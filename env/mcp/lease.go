@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"focus/internal/secret"
+	"focus/internal/fault/secret"
 )
 
 // lease names a session that is open on a server.

@@ -10,7 +10,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
-	"focus/internal/child"
+	"focus/internal/client/child"
 	"focus/rollout"
 )
 

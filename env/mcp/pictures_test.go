@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env"
-	"focus/internal/blame"
-	"focus/internal/picture/picturetest"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

@@ -14,9 +14,9 @@ import (
 	"focus/env"
 	"focus/env/internal/toolpicture"
 	"focus/env/remote"
-	"focus/internal/content"
-	"focus/internal/picture"
-	"focus/internal/scoring"
+	"focus/internal/turn/content"
+	"focus/internal/turn/picture"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

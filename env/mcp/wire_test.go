@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"focus/env/mcp"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 const unsorted = `{"type":"object","properties":{"z":{"description":"x < 3 && y"},"a":{"default":2.0}}}`

@@ -7,7 +7,7 @@ import (
 	"net/http/cookiejar"
 	"net/url"
 
-	"focus/internal/secret"
+	"focus/internal/fault/secret"
 )
 
 // lease names a session that is open on a server.

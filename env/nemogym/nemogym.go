@@ -11,7 +11,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"focus/env/remote"
-	"focus/internal/content"
-	"focus/internal/scoring"
+	"focus/internal/turn/content"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

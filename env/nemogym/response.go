@@ -3,7 +3,7 @@ package nemogym
 import (
 	"fmt"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -13,8 +13,8 @@ import (
 	"focus/env"
 	"focus/env/internal/toolpicture"
 	"focus/env/remote"
-	"focus/internal/opening"
-	"focus/internal/scoring"
+	"focus/internal/turn/opening"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

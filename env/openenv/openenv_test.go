@@ -16,7 +16,7 @@ import (
 	"focus/env/envtest"
 	"focus/env/openenv"
 	"focus/env/remote"
-	"focus/internal/openenvtest"
+	"focus/internal/testkit/openenvtest"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/env/internal/toolpicture"
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/openenv"
-	"focus/internal/content"
-	"focus/internal/openenvtest"
-	"focus/internal/picture/picturetest"
+	"focus/internal/testkit/openenvtest"
+	"focus/internal/turn/content"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/openenv"
-	"focus/internal/blame"
-	"focus/internal/openenvtest"
+	"focus/internal/fault/blame"
+	"focus/internal/testkit/openenvtest"
 	"focus/rollout"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"focus/env/internal/ordered"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"focus/env/reward"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

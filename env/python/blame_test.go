@@ -11,8 +11,8 @@ import (
 	"focus/env"
 	"focus/env/internal/blametest"
 	"focus/env/reward"
-	"focus/internal/blame"
-	"focus/internal/slowtest"
+	"focus/internal/fault/blame"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

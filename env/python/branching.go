@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"focus/env"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
-	"focus/internal/notice"
-	"focus/internal/secret"
-	"focus/internal/throttle"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
+	"focus/internal/fault/throttle"
 )
 
 // longBlocked is how long calls may hold up others without using the CPU until the user is told.

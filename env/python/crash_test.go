@@ -17,7 +17,7 @@ import (
 
 	"focus/env"
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

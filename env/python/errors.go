@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/internal/blame"
-	"focus/internal/secret"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/secret"
 )
 
 // The kinds of errors of Python code. [Error.Cause] puts the part that broke before them,

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // What user code does, and what the job gets. All cases run in the same workers at the same time.

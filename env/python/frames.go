@@ -8,8 +8,8 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"focus/internal/content"
-	"focus/internal/legacy"
+	"focus/internal/resume/legacy"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // starved reports whether the worker ran out of memory, file descriptors or threads in the call.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"focus/env/reward"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/account"
-	"focus/internal/blame"
-	"focus/internal/content"
-	"focus/internal/replay"
+	"focus/internal/fault/blame"
+	"focus/internal/host/account"
+	"focus/internal/resume/replay"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"focus/internal/account"
+	"focus/internal/host/account"
 )
 
 // This file finds out which other calls a call has waited for in a worker. A quick step that queues behind a slow reward

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/account"
+	"focus/internal/host/account"
 )
 
 func TestAWaitCountsForWhatHoldsTheWorker(t *testing.T) {

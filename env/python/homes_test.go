@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // tellsItsProcess is a game whose first observation names its worker. It takes one more line of the class.

@@ -16,11 +16,11 @@ import (
 	"syscall"
 	"time"
 
-	"focus/internal/account"
-	"focus/internal/blame"
-	"focus/internal/child"
-	"focus/internal/legacy"
-	"focus/internal/notice"
+	"focus/internal/client/child"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/host/account"
+	"focus/internal/resume/legacy"
 	"focus/rollout"
 )
 

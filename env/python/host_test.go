@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

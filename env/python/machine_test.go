@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/slowtest"
+	"focus/internal/fault/blame"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestWhatOnlyTheOwnerHasIsNeverAScore(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/opening"
+	"focus/internal/turn/opening"
 	"focus/rollout"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/env/reward"
-	"focus/internal/notice"
-	"focus/internal/scoring"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 func hostWithPackages(t *testing.T) *Host {

@@ -9,9 +9,9 @@ import (
 
 	"focus/env"
 	"focus/env/internal/toolpicture"
-	"focus/internal/blame"
-	"focus/internal/content"
-	"focus/internal/picture"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/content"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env"
-	"focus/internal/content"
-	"focus/internal/picture/picturetest"
+	"focus/internal/turn/content"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"focus/env"
 	"focus/env/reward"
-	"focus/internal/picture/picturetest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"focus/env"
-	"focus/internal/notice"
-	"focus/internal/opening"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/opening"
 	"focus/rollout"
 )
 

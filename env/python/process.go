@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"focus/internal/child"
+	"focus/internal/client/child"
 )
 
 // maxAhead is the most calls that a worker has got and not answered.

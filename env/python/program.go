@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"focus/internal/notice"
-	"focus/internal/scoring"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

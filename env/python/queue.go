@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"focus/internal/account"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
+	"focus/internal/host/account"
 )
 
 const (

@@ -13,11 +13,11 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
-	"focus/internal/blame"
-	"focus/internal/notice"
-	"focus/internal/outline"
-	"focus/internal/scoring"
-	"focus/internal/throttle"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/throttle"
+	"focus/internal/turn/outline"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

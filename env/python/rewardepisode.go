@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"focus/env/reward"
-	"focus/internal/outline"
+	"focus/internal/turn/outline"
 )
 
 // addEpisode gives a sample its outline, if the function takes an Episode.

@@ -8,7 +8,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // warnOfGuesses passes on the worker's warnings about what the code leaves undeclared.

@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/env/reward"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

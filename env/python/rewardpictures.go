@@ -9,8 +9,8 @@ import (
 
 	"focus/env/internal/ordered"
 	"focus/env/reward"
-	"focus/internal/content"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

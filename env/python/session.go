@@ -9,11 +9,11 @@ import (
 
 	"focus/env"
 	"focus/env/internal/timelimit"
-	"focus/internal/blame"
-	"focus/internal/content"
-	"focus/internal/notice"
-	"focus/internal/scoring"
-	"focus/internal/secret"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
+	"focus/internal/turn/content"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

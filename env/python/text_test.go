@@ -10,7 +10,7 @@ import (
 
 	"focus/env"
 	"focus/env/envtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

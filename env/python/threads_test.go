@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/slowtest"
-	"focus/internal/throttle"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/throttle"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

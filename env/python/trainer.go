@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strconv"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // stepName matches the versions of weights that name a step, such as 120, v120 and global_step_120. A server

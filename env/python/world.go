@@ -15,9 +15,9 @@ import (
 
 	"focus/env"
 	"focus/env/internal/timelimit"
-	"focus/internal/defaults"
-	"focus/internal/notice"
-	"focus/internal/replay"
+	"focus/internal/config/defaults"
+	"focus/internal/fault/notice"
+	"focus/internal/resume/replay"
 	"focus/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 	"os"
 	"strings"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 )
 
 const (

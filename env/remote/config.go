@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/blame"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/blame"
 )
 
 // Config has the keys that all environments behind a server share.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads/downloadstest"
 )
 
 func TestACancelledAnswerIsLost(t *testing.T) {

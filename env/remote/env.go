@@ -14,10 +14,10 @@ import (
 
 	"focus/env"
 	"focus/env/internal/timelimit"
-	"focus/internal/content"
-	"focus/internal/defaults"
-	"focus/internal/notice"
-	"focus/internal/replay"
+	"focus/internal/config/defaults"
+	"focus/internal/fault/notice"
+	"focus/internal/resume/replay"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

@@ -14,7 +14,7 @@ import (
 	"focus/env"
 	"focus/env/nemogym"
 	"focus/env/remote"
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

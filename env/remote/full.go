@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/backoff"
-	"focus/internal/blame"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/blame"
 )
 
 // ErrFull is returned by the functions of a [Protocol] when the server has no free session.

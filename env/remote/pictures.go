@@ -8,8 +8,8 @@ import (
 
 	"focus/env"
 	"focus/env/internal/toolpicture"
-	"focus/internal/notice"
-	"focus/internal/picture"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/blame"
-	"focus/internal/content"
-	"focus/internal/opening"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/content"
+	"focus/internal/turn/opening"
 	"focus/rollout"
 )
 

@@ -9,10 +9,10 @@ import (
 	"unicode"
 
 	"focus/env"
-	"focus/internal/notice"
-	"focus/internal/scoring"
-	"focus/internal/secret"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"regexp"
 
-	"focus/internal/blame"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/blame"
 )
 
 // ToolFailure returns an infrastructure failure if the error that a server reported for an action is one. It returns

@@ -3,7 +3,7 @@ package reward
 import (
 	"encoding/json"
 
-	"focus/internal/scoring"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

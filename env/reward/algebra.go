@@ -3,7 +3,7 @@ package reward
 import (
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // This file tells a number with a unit, such as 6 kg, from algebra, such as 6ab. It reads plain text.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"focus/env/internal/blametest"
 	"focus/env/reward"
-	"focus/internal/blame"
-	"focus/internal/slowtest"
+	"focus/internal/fault/blame"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestWhoCausedItInAService(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

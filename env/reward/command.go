@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/blame"
-	"focus/internal/child"
+	"focus/internal/client/child"
+	"focus/internal/fault/blame"
 )
 
 // CommandConfig names a program that scores rollouts.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"sync"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

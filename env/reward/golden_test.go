@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/goldens"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/goldens"
+	"focus/internal/testkit/slowtest"
 )
 
 func goldenRows[Row any](t *testing.T, name string) []Row {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/backoff"
-	"focus/internal/blame"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/blame"
 )
 
 // HTTPConfig says where a service is that scores rollouts.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

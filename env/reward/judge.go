@@ -12,11 +12,11 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/blame"
-	"focus/internal/chatapi"
-	"focus/internal/defaults"
-	"focus/internal/lazyregexp"
-	"focus/internal/scoring"
+	"focus/internal/client/chatapi"
+	"focus/internal/config/defaults"
+	"focus/internal/fault/blame"
+	"focus/internal/text/lazyregexp"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/chatapi"
-	"focus/internal/content"
+	"focus/internal/client/chatapi"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/picture/picturetest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

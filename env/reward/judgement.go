@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/chatapi"
-	"focus/internal/lazyregexp"
-	"focus/internal/service"
+	"focus/internal/client/chatapi"
+	"focus/internal/client/service"
+	"focus/internal/text/lazyregexp"
 )
 
 // finalScore matches a score that is the judge's whole answer or its last sentence. A score that stands earlier, or in

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/chatapi"
+	"focus/internal/client/chatapi"
 	"focus/rollout"
 )
 

@@ -3,7 +3,7 @@ package reward
 import (
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // open and shut match the marks around a letter, and be the verb before it.

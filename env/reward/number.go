@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/content"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
+	"focus/internal/turn/content"
 )
 
 // NumberConfig sets how numbers are compared.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // number is a number that was read from a text.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/chatapi"
+	"focus/internal/client/chatapi"
 	"focus/rollout"
 )
 

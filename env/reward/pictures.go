@@ -7,8 +7,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/content"
-	"focus/internal/picture"
+	"focus/internal/turn/content"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

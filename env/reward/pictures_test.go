@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/picture/picturetest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/rollout"
 )
 

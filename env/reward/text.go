@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/content"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
+	"focus/internal/turn/content"
 )
 
 // ExactConfig sets how texts are compared.

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"focus/internal/blame"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

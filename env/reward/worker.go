@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/blame"
-	"focus/internal/child"
-	"focus/internal/service"
+	"focus/internal/client/child"
+	"focus/internal/client/service"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"focus/env/terminal/internal/termtask"
-	"focus/internal/blame"
-	"focus/internal/downloads"
-	"focus/internal/filediff"
-	"focus/internal/replies"
+	"focus/internal/client/downloads"
+	"focus/internal/fault/blame"
+	"focus/internal/resume/replies"
 	"focus/internal/sandbox"
+	"focus/internal/task/filediff"
 	"focus/rollout"
 )
 

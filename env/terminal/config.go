@@ -6,7 +6,7 @@ import (
 	"path"
 	"time"
 
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 	"focus/internal/sandbox"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/terminal/internal/termtask"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 func TestValidate(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads/downloadstest"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"focus/env"
 	"focus/env/terminal/internal/termtask"
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/throttle"
 	"focus/internal/sandbox"
-	"focus/internal/throttle"
 	"focus/rollout"
 )
 

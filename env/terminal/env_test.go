@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env"
-	"focus/internal/blame"
-	"focus/internal/outside"
-	"focus/internal/replies"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/secret"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replies"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/secret"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/filediff"
 	"focus/internal/sandbox"
+	"focus/internal/task/filediff"
 	"focus/rollout"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"focus/env/terminal/internal/termtask"
-	"focus/internal/blame"
-	"focus/internal/replies"
+	"focus/internal/fault/blame"
+	"focus/internal/resume/replies"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )

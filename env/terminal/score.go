@@ -7,8 +7,8 @@ import (
 
 	"focus/env"
 	"focus/env/terminal/internal/termtask"
+	"focus/internal/fault/secret"
 	"focus/internal/sandbox"
-	"focus/internal/secret"
 	"focus/rollout"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"focus/env"
-	"focus/internal/content"
-	"focus/internal/replytext"
+	"focus/internal/turn/content"
+	"focus/internal/turn/replytext"
 	"focus/rollout"
 )
 

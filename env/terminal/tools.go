@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/outside"
+	"focus/internal/resume/outside"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )

@@ -8,8 +8,8 @@ import (
 
 	"focus/env"
 	"focus/env/internal/toolpicture"
-	"focus/internal/picture"
 	"focus/internal/sandbox"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

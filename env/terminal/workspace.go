@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/blame"
-	"focus/internal/filediff"
-	"focus/internal/notice"
-	"focus/internal/outside"
-	"focus/internal/replies"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replies"
 	"focus/internal/sandbox"
-	"focus/internal/secret"
+	"focus/internal/task/filediff"
 	"focus/rollout"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
-	"focus/internal/outside"
-	"focus/internal/replies"
+	"focus/internal/fault/notice"
+	"focus/internal/resume/outside"
+	"focus/internal/resume/replies"
 	"focus/rollout"
 )
 

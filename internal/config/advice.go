@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"focus/internal/suggest"
+	"focus/internal/fault/suggest"
 )
 
 // KindGuess is a section whose kind is unknown or missing.

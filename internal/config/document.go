@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"focus/internal/yamltext"
+	"focus/internal/text/yamltext"
 )
 
 // Document is a parsed job file.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"strings"
 
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 )
 
 // Meaning writes a decoded job as JSON that is the same for all ways to write that job: it has no

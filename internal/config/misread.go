@@ -8,8 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"focus/internal/lazyregexp"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
+	"focus/internal/text/lazyregexp"
 )
 
 // Misread warns of each value without quotes that YAML reads otherwise than it looks. A list at the key quotes has

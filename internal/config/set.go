@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"focus/internal/yamltext"
+	"focus/internal/text/yamltext"
 )
 
 // Set overrides one value: "agent.max_steps=4". The value is read as YAML. An item of a list is

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 var (

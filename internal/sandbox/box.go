@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/shortage"

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/filediff"
 	"focus/internal/sandbox/internal/snapshot"
-	"focus/internal/slowtest"
+	"focus/internal/task/filediff"
+	"focus/internal/testkit/slowtest"
 )
 
 // A snapshot can see two sizes of one file, under its two names. A panic would end the supervisor with all its sandboxes.

@@ -18,10 +18,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/filediff"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/task/filediff"
+	"focus/internal/testkit/slowtest"
 )
 
 // imageWith returns an image that has these files, by their paths without the first slash.

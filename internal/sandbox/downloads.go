@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"focus/internal/downloads"
+	"focus/internal/client/downloads"
 	"focus/internal/sandbox/internal/initproc"
 )
 

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/supervisor"
 )

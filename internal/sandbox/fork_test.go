@@ -12,7 +12,7 @@ import (
 
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // describe prints all that a program can know of the files, but inode numbers, ctimes, and the times that it has not set.

@@ -17,8 +17,8 @@ import (
 	"github.com/gofrs/flock"
 	"golang.org/x/sync/errgroup"
 
-	"focus/internal/ctxsync"
-	"focus/internal/downloads"
+	"focus/internal/client/downloads"
+	"focus/internal/host/ctxsync"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/images"

@@ -21,10 +21,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads/downloadstest"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func host(t testing.TB, c sandbox.Config) *sandbox.Host {

@@ -17,7 +17,7 @@ import (
 
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestTheHostAndSiblingsCannotBeReached(t *testing.T) {

@@ -3,7 +3,7 @@ package sandbox
 import (
 	"fmt"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/supervisor"
 )

@@ -16,10 +16,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // The stage `containers` of CI runs these tests in each kind of container too.

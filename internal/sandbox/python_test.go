@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/sandbox"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestAProjectThatIsItsOwnVirtualEnvironmentStaysHidden(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing/fstest"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/initproc"
 )

@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"strconv"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/shortage"
 	"focus/internal/sandbox/internal/supervisor"

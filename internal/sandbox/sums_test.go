@@ -10,7 +10,7 @@ import (
 
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestSumsSeeAllButTimes(t *testing.T) {

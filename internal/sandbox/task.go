@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"focus/internal/downloads"
-	"focus/internal/replies"
+	"focus/internal/client/downloads"
+	"focus/internal/resume/replies"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"focus/internal/parsecases"
+	"focus/internal/testkit/parsecases"
 	"focus/parser"
 	"focus/rollout"
 )

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/chatapi"
+	"focus/internal/client/chatapi"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"focus/internal/chatapi"
+	"focus/internal/client/chatapi"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"

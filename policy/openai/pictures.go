@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/chatapi"
+	"focus/internal/client/chatapi"
 	"focus/policy"
 	"focus/rollout"
 )

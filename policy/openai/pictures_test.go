@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/picture/picturetest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/internal/chatapi"
-	"focus/internal/notice"
+	"focus/internal/client/chatapi"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -10,7 +10,7 @@ import (
 
 	"focus/agent"
 	"focus/env/reply"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

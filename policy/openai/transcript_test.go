@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/picture/picturetest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/parser"
 	"focus/rollout"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/goldens"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/goldens"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/render"
 	"focus/policy/tokenizer"
 	"focus/rollout"

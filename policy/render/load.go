@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"focus/internal/defaults"
-	"focus/internal/pyjson"
+	"focus/internal/config/defaults"
+	"focus/internal/text/pyjson"
 	"focus/policy/tokenizer"
 	"focus/rollout"
 )

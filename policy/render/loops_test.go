@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/goldens"
-	"focus/internal/repetition"
+	"focus/internal/testkit/goldens"
+	"focus/internal/turn/repetition"
 )
 
 // This test of package repetition is here, because these tests have loaded a real tokenizer already.

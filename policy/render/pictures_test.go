@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/picture/picturetest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/tinylm"

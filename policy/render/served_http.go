@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 )
 
 // ServedError says that a server did not answer as expected.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/render"
 	"focus/policy/tokenizer"
 	"focus/rollout"

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/render"
 	"focus/rollout"
 )

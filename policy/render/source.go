@@ -8,7 +8,7 @@ import (
 	"path"
 	"strings"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 // The files of a model's folder that may have chat templates.

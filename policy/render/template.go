@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/suggest"
+	"focus/internal/fault/suggest"
 	"focus/policy"
 	"focus/policy/render/jinja"
 	"focus/policy/tokenizer"

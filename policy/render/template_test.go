@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/internal/goldens"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/goldens"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/render"

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 	"focus/rollout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/policy/render/jinja"
 	"focus/rollout"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 )

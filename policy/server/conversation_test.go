@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/internal/blame"
-	"focus/internal/kvslot"
+	"focus/internal/fault/blame"
+	"focus/internal/host/kvslot"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/scripted"

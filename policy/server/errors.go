@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 )
 

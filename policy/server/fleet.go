@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/kvslot"
-	"focus/internal/repetition"
+	"focus/internal/fault/blame"
+	"focus/internal/host/kvslot"
+	"focus/internal/turn/repetition"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"

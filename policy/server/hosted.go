@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )

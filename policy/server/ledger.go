@@ -7,7 +7,7 @@ import (
 	"slices"
 	"syscall"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/internal/pool"
 )

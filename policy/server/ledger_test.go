@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/internal/pool"
 	update "focus/policy/internal/weights"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	update "focus/policy/internal/weights"
 )

@@ -8,8 +8,8 @@ import (
 	"os"
 	"sync"
 
-	"focus/internal/notice"
-	"focus/internal/weightfiles"
+	"focus/internal/client/weightfiles"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/checkpoint"
 	update "focus/policy/internal/weights"
 	"focus/rollout"

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"sync"
 
-	"focus/internal/hub"
-	"focus/internal/pyjson"
-	"focus/internal/replytext"
+	"focus/internal/client/hub"
+	"focus/internal/text/pyjson"
+	"focus/internal/turn/replytext"
 	"focus/policy/internal/dialect"
 	"focus/policy/render"
 	"focus/policy/tinylm"

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestMain(m *testing.M) {

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 )
 
 // membership decides which servers belong to the job. It applies the list of addresses, probes all servers at the start,

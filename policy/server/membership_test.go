@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 func TestMembershipStartsWithoutAServerThatIsNotReady(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/backoff"
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/internal/pool"
 	update "focus/policy/internal/weights"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"focus/internal/direct"
-	"focus/internal/notice"
+	"focus/internal/client/direct"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/dialect"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
-	"focus/internal/backoff"
-	"focus/internal/notice"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/notice"
 	"focus/policy/render"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/backoff"
-	"focus/internal/notice"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/notice"
 )
 
 // The parts are made from struct literals, so the compiler does not notice a setting that is left out.

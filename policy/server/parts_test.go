@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/dialect"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/ctxsync"
-	"focus/internal/pausetime"
+	"focus/internal/fault/blame"
+	"focus/internal/host/ctxsync"
+	"focus/internal/host/pausetime"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 )

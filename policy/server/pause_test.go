@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/internal/pausetime"
+	"focus/internal/host/pausetime"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/picture/picturetest"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/picture/picturetest"
 	"focus/policy/internal/dialect"
 )
 

@@ -9,8 +9,8 @@ import (
 	"image/png"
 	"slices"
 
-	"focus/internal/blame"
-	"focus/internal/picture"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/picture"
 	"focus/policy"
 	"focus/rollout"
 )

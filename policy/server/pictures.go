@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
-	"focus/internal/picture"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/picture"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"

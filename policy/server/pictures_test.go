@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/internal/blame"
-	"focus/internal/picture/picturetest"
+	"focus/internal/fault/blame"
+	"focus/internal/turn/picture/picturetest"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/tinylm"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/rollout"

@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	update "focus/policy/internal/weights"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/hub"
+	"focus/internal/client/hub"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	update "focus/policy/internal/weights"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"

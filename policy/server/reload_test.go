@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/weightfiles"
+	"focus/internal/client/weightfiles"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/scripted"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )

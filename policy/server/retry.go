@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"focus/internal/account"
-	"focus/internal/backoff"
-	"focus/internal/blame"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/blame"
+	"focus/internal/host/account"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/bench/fake"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

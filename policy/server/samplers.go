@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/internal/sampler"
+	"focus/internal/client/sampler"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"focus/internal/blame"
-	"focus/internal/sampler"
+	"focus/internal/client/sampler"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/sampler"
+	"focus/internal/client/sampler"
+	"focus/internal/fault/blame"
 	"focus/policy/internal/dialect"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"focus/internal/kvslot"
+	"focus/internal/host/kvslot"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/account"
+	"focus/internal/host/account"
 	"focus/rollout"
 )
 

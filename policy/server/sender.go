@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/backoff"
+	"focus/internal/fault/backoff"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"focus/internal/replytext"
+	"focus/internal/turn/replytext"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"

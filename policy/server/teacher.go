@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy"
 	update "focus/policy/internal/weights"
 	"focus/rollout"

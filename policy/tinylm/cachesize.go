@@ -3,7 +3,7 @@ package tinylm
 import (
 	"sync"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 const gib = 1 << 30

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 
-	"focus/internal/hostlimit"
-	"focus/internal/pyjson"
+	"focus/internal/host/hostlimit"
+	"focus/internal/text/pyjson"
 )
 
 // Check says why the engine cannot run a checkpoint on this machine: it does not support the model, or the weights do

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 // Config is the shape of a checkpoint, read from its config.json and generation_config.json.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"focus/internal/defaults"
-	"focus/internal/hostlimit"
+	"focus/internal/config/defaults"
+	"focus/internal/host/hostlimit"
 )
 
 // Options sets the sizes of an Engine. With 0, a field has its default.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/weightstest"
+	"focus/internal/testkit/weightstest"
 	"focus/policy"
 	"focus/rollout"
 )

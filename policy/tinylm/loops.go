@@ -1,6 +1,6 @@
 package tinylm
 
-import "focus/internal/repetition"
+import "focus/internal/turn/repetition"
 
 // loopCheckEvery is the number of sampled tokens between two checks whether a reply repeats itself. Each check reads as
 // many tokens as a whole loop has.

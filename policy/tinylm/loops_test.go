@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/repetition"
+	"focus/internal/turn/repetition"
 	"focus/policy"
 	"focus/rollout"
 )

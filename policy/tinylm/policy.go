@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/defaults"
-	"focus/internal/replytext"
+	"focus/internal/config/defaults"
+	"focus/internal/turn/replytext"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/rollout"

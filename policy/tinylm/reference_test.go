@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // reference computes the logprob of each id except the first in float64, in the simplest way. The angles of RoPE are

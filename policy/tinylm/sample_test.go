@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // toy has the logits of the probabilities 0.5, 0.05, 0.25 and 0.2, which are not sorted.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"io/fs"
 
-	"focus/internal/weightfiles"
+	"focus/internal/client/weightfiles"
 )
 
 // tensorFiles are the open files of a checkpoint's weights.

@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"sync"
 
-	"focus/internal/weightfiles"
+	"focus/internal/client/weightfiles"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/rollout"

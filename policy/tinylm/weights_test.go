@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/weightstest"
+	"focus/internal/testkit/weightstest"
 	"focus/rollout"
 )
 

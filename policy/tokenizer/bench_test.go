@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/goldens"
+	"focus/internal/testkit/goldens"
 )
 
 // sourceCode returns about two megabytes of Go code from the standard library.

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 const (

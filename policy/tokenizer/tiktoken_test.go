@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/internal/goldens"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/goldens"
+	"focus/internal/testkit/slowtest"
 )
 
 // ranksFile writes a .tiktoken file with all bytes and some tokens.

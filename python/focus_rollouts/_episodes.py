@@ -1,4 +1,4 @@
-"""Makes an `Episode` of the outline that internal/outline writes, and knows the functions that ask for one."""
+"""Makes an `Episode` of the outline that internal/turn/outline writes, and knows the functions that ask for one."""
 
 from __future__ import annotations
 

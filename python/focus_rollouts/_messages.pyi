@@ -8,11 +8,11 @@ from typing import Any, TypedDict
 
 from typing_extensions import NotRequired
 
-# cmd/internal/run/jobapi.batchRequest, which Go reads.
+# cmd/internal/training/jobapi.batchRequest, which Go reads.
 class BatchRequest(TypedDict):
     groups: NotRequired[int]
 
-# cmd/internal/run/tally.Bound, which Go writes.
+# cmd/internal/engine/tally.Bound, which Go writes.
 class Bound(TypedDict):
     by: str
     reason: str
@@ -20,21 +20,21 @@ class Bound(TypedDict):
     key: str
     advice: str
 
-# cmd/internal/run/job.creditFacts, which Go writes.
+# cmd/internal/job.creditFacts, which Go writes.
 class CreditFacts(TypedDict):
     per_rollout: bool
     takes_base: bool
     in_python: bool
     learns_from_equal_rewards: bool
 
-# cmd/internal/evaluate.Difference, which Go writes.
+# cmd/internal/cli/evaluate.Difference, which Go writes.
 class Difference(TypedDict):
     to: str
     problems: int
     value: float
     standard_error: float | None
 
-# cmd/internal/run/program.Ending, which Go reads.
+# cmd/internal/program.Ending, which Go reads.
 class EndRequest(TypedDict):
     id: NotRequired[str]
     reward: NotRequired[float | None]
@@ -44,11 +44,11 @@ class EndRequest(TypedDict):
     traceback: NotRequired[str]
     retry: NotRequired[bool]
 
-# cmd/internal/run/jobapi.errorReply, which Go writes.
+# cmd/internal/training/jobapi.errorReply, which Go writes.
 class ErrorReply(TypedDict):
     error: str
 
-# cmd/internal/evaluate.Report, which Go writes.
+# cmd/internal/cli/evaluate.Report, which Go writes.
 class EvaluateReply(TypedDict):
     played: str
     solved_above: float
@@ -57,7 +57,7 @@ class EvaluateReply(TypedDict):
     notices: NotRequired[list[JobWarning]]
     warnings: NotRequired[list[str]]
 
-# cmd/internal/run/jobapi.Evaluation, which Go reads.
+# cmd/internal/training/jobapi.Evaluation, which Go reads.
 class EvaluateRequest(TypedDict):
     rows: NotRequired[Sequence[object] | None]
     source: NotRequired[str]
@@ -72,7 +72,7 @@ class JobAddress(TypedDict):
     key: str
     url: str
 
-# cmd/internal/run/job.Description, which Go writes.
+# cmd/internal/job.Description, which Go writes.
 class JobDescription(TypedDict):
     keys: dict[str, Any]
     tree: bool
@@ -89,7 +89,7 @@ class JobFlags(TypedDict):
     trainer: NotRequired[object]
     caller: NotRequired[int]
 
-# cmd/internal/run/training.Description, which Go writes.
+# cmd/internal/training.Description, which Go writes.
 class JobReply(TypedDict):
     dir: str
     tasks: int
@@ -105,25 +105,25 @@ class JobReply(TypedDict):
     search_remembers: NotRequired[bool]
     log_format: NotRequired[str]
 
-# internal/notice.Warning, which Go writes.
+# internal/fault/notice.Warning, which Go writes.
 class JobWarning(TypedDict):
     code: str
     text: str
     subject: NotRequired[str]
 
-# cmd/internal/evaluate.Level, which Go writes.
+# cmd/internal/cli/evaluate.Level, which Go writes.
 class Level(TypedDict):
     name: str
     problems: int
     success: Share
 
-# cmd/internal/evaluate.PassAt, which Go writes.
+# cmd/internal/cli/evaluate.PassAt, which Go writes.
 class PassAt(TypedDict):
     k: int
     value: float
     standard_error: float | None
 
-# cmd/internal/run/jobapi.playRequest, which Go reads.
+# cmd/internal/training/jobapi.playRequest, which Go reads.
 class PlayRequest(TypedDict):
     rows: NotRequired[Sequence[object] | None]
     source: NotRequired[str]
@@ -147,7 +147,7 @@ class PolicyWeights(TypedDict):
     logprobs: NotRequired[str]
     config_sha256: NotRequired[str]
 
-# cmd/internal/evaluate.Result, which Go writes.
+# cmd/internal/cli/evaluate.Result, which Go writes.
 class Result(TypedDict):
     model: str
     success: Share | None
@@ -171,25 +171,25 @@ class Result(TypedDict):
     difference: NotRequired[Difference]
     tasks: list[Task] | None
 
-# cmd/internal/run/training.Moved, which Go reads.
+# cmd/internal/training.Moved, which Go reads.
 class ResumeRequest(TypedDict):
     version: NotRequired[str]
     adapter: NotRequired[str]
     failed: NotRequired[bool]
 
-# cmd/internal/evaluate.Share, which Go writes.
+# cmd/internal/cli/evaluate.Share, which Go writes.
 class Share(TypedDict):
     value: float
     standard_error: float | None
 
-# cmd/internal/run/tally.SolvedTasks, which Go writes.
+# cmd/internal/engine/tally.SolvedTasks, which Go writes.
 class SolvedTasks(TypedDict):
     tasks: int
     solved: int
     generated_tokens: int
     unfinished: NotRequired[int]
 
-# cmd/internal/run/job.sourceFacts, which Go writes.
+# cmd/internal/job.sourceFacts, which Go writes.
 class SourceFacts(TypedDict):
     splits: bool
     compacts: bool
@@ -200,7 +200,7 @@ class SourceFacts(TypedDict):
     hands_out: bool
     teacher: dict[str, Any] | None
 
-# cmd/internal/run/training.State, which Go writes.
+# cmd/internal/training.State, which Go writes.
 class State(TypedDict):
     format: int
     tasks: str
@@ -217,7 +217,7 @@ class State(TypedDict):
     starts: NotRequired[dict[str, list[int]]]
     successes: NotRequired[dict[str, str]]
 
-# cmd/internal/run/rundir.Step, which Go writes.
+# cmd/internal/job/rundir.Step, which Go writes.
 class Step(TypedDict):
     life: int
     updates: int
@@ -229,24 +229,24 @@ class Step(TypedDict):
     after: NotRequired[str]
     trainer_step: NotRequired[int]
 
-# cmd/internal/run/jobapi.stepReply, which Go writes.
+# cmd/internal/training/jobapi.stepReply, which Go writes.
 class StepReply(TypedDict):
     metrics: dict[str, float] | None
 
-# cmd/internal/run/training.Trained, which Go reads.
+# cmd/internal/training.Trained, which Go reads.
 class StepRequest(TypedDict):
     trained: NotRequired[Sequence[str] | None]
     dropped: NotRequired[Sequence[str] | None]
     filtered: NotRequired[Sequence[str] | None]
     version: NotRequired[int]
 
-# cmd/internal/run/tally.Successes, which Go writes.
+# cmd/internal/engine/tally.Successes, which Go writes.
 class Successes(TypedDict):
     solved_above: float
     scored: int
     count: int
 
-# cmd/internal/evaluate.Task, which Go writes.
+# cmd/internal/cli/evaluate.Task, which Go writes.
 class Task(TypedDict):
     id: str
     source: NotRequired[str]
@@ -261,26 +261,26 @@ class Task(TypedDict):
     returned_hinted: NotRequired[bool]
     unfinished: NotRequired[bool]
 
-# cmd/internal/run/jobapi.warningReply, which Go writes.
+# cmd/internal/training/jobapi.warningReply, which Go writes.
 class WarningReply(TypedDict):
     action: str
 
-# cmd/internal/run/jobapi.warningRequest, which Go reads.
+# cmd/internal/training/jobapi.warningRequest, which Go reads.
 class WarningRequest(TypedDict):
     code: NotRequired[str]
     text: NotRequired[str]
 
-# cmd/internal/run/jobapi.warningsReply, which Go writes.
+# cmd/internal/training/jobapi.warningsReply, which Go writes.
 class WarningsReply(TypedDict):
     notices: list[JobWarning]
 
-# cmd/internal/run/training.Weights, which Go writes.
+# cmd/internal/training.Weights, which Go writes.
 class Weights(TypedDict):
     version: str
     path: NotRequired[str]
     stamp: NotRequired[str]
 
-# cmd/internal/run/jobapi.weightsRequest, which Go reads.
+# cmd/internal/training/jobapi.weightsRequest, which Go reads.
 class WeightsRequest(TypedDict):
     path: NotRequired[str]
     version: NotRequired[str]

@@ -66,7 +66,7 @@ def outline_of(rows: list[StoredRow], messages_of: MessagesOf) -> Json:
 
 
 def _tokens(row: StoredRow) -> int:
-    """Counts untrained notes, but no untrained agent, as internal/outline does."""
+    """Counts untrained notes, but no untrained agent, as internal/turn/outline does."""
     is_trained = row["info"].get("invalid") != "untrained"
     return sum(turn["n"] for turn in row["info"]["turns"] if is_trained or "fold" in turn)
 

@@ -1,4 +1,4 @@
-"""Gives each warning of the package, with a code from the catalogue in internal/notice."""
+"""Gives each warning of the package, with a code from the catalogue in internal/fault/notice."""
 
 from __future__ import annotations
 

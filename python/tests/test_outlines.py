@@ -1,4 +1,4 @@
-"""Reads outlines that are written by hand, by the comments of internal/outline. It needs no job."""
+"""Reads outlines that are written by hand, by the comments of internal/turn/outline. It needs no job."""
 
 import base64
 import struct

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 	"focus/rollout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 )
 
 // Config says where the server is and how to use it. Start from [Defaults].

@@ -20,7 +20,7 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 	"focus/rollout"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"net/http"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 	"focus/rollout"
 )
 

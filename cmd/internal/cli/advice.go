@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"syscall"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"focus/bench"
 	"focus/bench/fake"
-	"focus/cmd/internal/bench/batches"
-	"focus/cmd/internal/bench/harness"
-	"focus/cmd/internal/bench/wholejobs"
+	"focus/cmd/internal/cli/bench/batches"
+	"focus/cmd/internal/cli/bench/harness"
+	"focus/cmd/internal/cli/bench/wholejobs"
 )
 
 // fakeServer is the command that `focus bench` starts as its server.

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/bench"
-	"focus/cmd/internal/bench/harness"
-	"focus/cmd/internal/run/job"
-	"focus/internal/measure"
+	"focus/cmd/internal/cli/bench/harness"
+	"focus/cmd/internal/job"
+	"focus/internal/testkit/measure"
 )
 
 // tinylmJobs are the ways in which the job is played, each with its further arguments.

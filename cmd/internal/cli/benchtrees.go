@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/bench/trees"
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 	"focus/dataset"
 	"focus/rollout"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job/kinds"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestBenchTreesWritesTheTable(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 
 	"focus/bench"
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/tinylm"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/internal/config"
 )
 

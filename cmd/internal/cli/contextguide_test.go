@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
+	"focus/cmd/internal/job/kinds"
 )
 
 // docs/guides/folds.md names every context manager and trigger. The Go code of its reference page is that of example_test.go.

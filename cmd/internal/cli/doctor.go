@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/doctor"
-	"focus/cmd/internal/run/job"
-	"focus/internal/hub"
+	"focus/cmd/internal/cli/doctor"
+	"focus/cmd/internal/job"
+	"focus/internal/client/hub"
 	"focus/internal/sandbox"
 	"focus/policy/render"
 	"focus/policy/server"

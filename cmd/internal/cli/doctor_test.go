@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestDoctor(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/doctor"
-	"focus/cmd/internal/run/job"
-	"focus/internal/notice"
+	"focus/cmd/internal/cli/doctor"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/notice"
 )
 
 // rehearsalFlags are the flags of focus doctor JOB.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/doctor"
-	"focus/cmd/internal/kinds"
-	"focus/internal/notice"
+	"focus/cmd/internal/cli/doctor"
+	"focus/cmd/internal/job/kinds"
+	"focus/internal/fault/notice"
 	"focus/policy/server"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/job"
-	"focus/internal/notice"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/notice"
 )
 
 // evalOptions are the flags of `focus eval`.

@@ -3,10 +3,10 @@ package cli
 import (
 	"slices"
 
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/training"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/training"
 	"focus/dataset"
-	"focus/internal/figures"
+	"focus/internal/text/figures"
 	"focus/rollout"
 	"focus/search"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/run/job"
-	"focus/internal/notice"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/notice"
 )
 
 // checkOverrides refuses another policy for an evaluation within a training, and warns of keys that it does not use.

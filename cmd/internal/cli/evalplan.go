@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/env"
 	"focus/internal/config"
 )

@@ -9,10 +9,10 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/training"
-	"focus/internal/notice"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/training"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

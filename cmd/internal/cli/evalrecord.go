@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/jobapi"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/job/rundir"
+	"focus/cmd/internal/training/jobapi"
 	"focus/rollout"
 )
 

@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 )
 
 // checkResume refuses a --resume that would not find the runs of the evaluation.

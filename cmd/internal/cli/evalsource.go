@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 )
 
 // oneSource returns the overrides of an evaluation that plays only the named source of a mixture. Those of

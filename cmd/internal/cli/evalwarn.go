@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/job"
-	"focus/internal/notice"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/notice"
 )
 
 func (e *evaluation) warnf(code notice.Code, format string, args ...any) {

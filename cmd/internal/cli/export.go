@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/export"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/cli/export"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 )
 

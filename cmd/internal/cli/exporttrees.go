@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/export"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/cli/export"
+	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/policy/scripted"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 )
 
 func TestEachAdvisedKeyExists(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"focus/cmd/internal/manual"
+	"focus/cmd/internal/cli/manual"
 	"focus/docs"
-	"focus/internal/notice"
-	"focus/internal/suggest"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/suggest"
 )
 
 func helpCommand() *cobra.Command {

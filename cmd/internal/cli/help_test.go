@@ -15,11 +15,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/manual"
+	"focus/cmd/internal/cli/manual"
+	"focus/cmd/internal/job/kinds"
 	"focus/docs"
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestHelp(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/view"
-	"focus/cmd/internal/view/worddiff"
+	"focus/cmd/internal/cli/view"
+	"focus/cmd/internal/cli/view/worddiff"
 	"focus/dataset"
 	"focus/rollout"
 )

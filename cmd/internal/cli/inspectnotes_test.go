@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/view/viewtest"
+	"focus/cmd/internal/cli/view/viewtest"
 	"focus/dataset"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
-	"focus/internal/figures"
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
-	"focus/internal/notice"
-	"focus/internal/secret"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
 )
 
 const logFormatFlag = "log-format"

@@ -14,13 +14,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/config"
-	"focus/internal/notice"
-	"focus/internal/secret"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
 )
 
 type logLine struct {

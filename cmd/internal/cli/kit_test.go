@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestMain(m *testing.M) {

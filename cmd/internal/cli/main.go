@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/cluster/queue"
-	"focus/cmd/internal/run/heapgoal"
-	"focus/cmd/internal/run/job"
-	"focus/internal/secret"
+	"focus/cmd/internal/cli/heapgoal"
+	"focus/cmd/internal/cluster/queue"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/secret"
 )
 
 // Exit codes; see package focus/cmd.

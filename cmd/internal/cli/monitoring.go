@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/metrics"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/secret"
+	"focus/cmd/internal/cli/metrics"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/secret"
 )
 
 // monitoring has the flags with which a cluster watches a process. They take precedence over the keys of a job.

@@ -12,7 +12,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestStartersAreTheExamples(t *testing.T) {

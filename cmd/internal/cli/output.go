@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"focus/internal/secret"
+	"focus/internal/fault/secret"
 )
 
 // output is the standard output or error of every command. Text of users, models and servers passes

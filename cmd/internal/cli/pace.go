@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job/rundir"
 )
 
 const (

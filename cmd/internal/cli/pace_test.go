@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/slowtest"
 )
 
 // reportsOf returns a report for each second of a run whose rollouts take 4 to 12 minutes.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/parsecases"
-	"focus/internal/suggest"
+	"focus/internal/fault/suggest"
+	"focus/internal/testkit/parsecases"
 	"focus/parser"
 	"focus/rollout"
 )

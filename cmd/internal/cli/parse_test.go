@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
+	"focus/cmd/internal/job/kinds"
 	"focus/rollout"
 )
 

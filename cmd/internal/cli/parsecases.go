@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"focus/internal/parsecases"
+	"focus/internal/testkit/parsecases"
 	"focus/parser"
 	"focus/rollout"
 )

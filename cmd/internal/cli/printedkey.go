@@ -1,6 +1,6 @@
 package cli
 
-import "focus/internal/secret"
+import "focus/internal/fault/secret"
 
 // printedKey returns what a command prints for its key. Output often ends up in a log, so a key that the user has
 // put into a variable is replaced by the name of that variable. A parent process, whose id is not 0, reads the line

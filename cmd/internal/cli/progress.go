@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/term"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/notice"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
 )
 
 // plainEvery is the time between two lines of progress if the output is not a terminal.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/cmd/internal/run/tally"
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job/rundir"
 
 	"github.com/stretchr/testify/require"
 )

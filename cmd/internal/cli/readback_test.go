@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/notice"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
 )
 
 // changedModel copies the bundled model, and changes the text of one file.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job/kinds"
+	"focus/internal/testkit/slowtest"
 )
 
 // checkedIn returns the text of the files of the repository that match a pattern.

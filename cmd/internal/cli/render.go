@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/hub"
+	"focus/internal/client/hub"
 	"focus/policy/render"
 )
 

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/dataset"
-	"focus/internal/content"
-	"focus/internal/notice"
-	"focus/internal/secret"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

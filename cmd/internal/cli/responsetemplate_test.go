@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/notice"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
 )
 
 func TestOnlyANewRunReadsTheResponseTemplateOfItsTokenizer(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"syscall"
 
-	"focus/cmd/internal/run/engine"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/blame"
-	"focus/internal/notice"
-	"focus/internal/sampler"
+	"focus/cmd/internal/engine"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/client/sampler"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/policy"
 )
 

@@ -17,13 +17,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/cluster"
-	"focus/cmd/internal/run/cluster/queue"
-	"focus/cmd/internal/run/engine"
-	"focus/cmd/internal/run/job"
-	"focus/internal/blame"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/cluster"
+	"focus/cmd/internal/cluster/queue"
+	"focus/cmd/internal/engine"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
+	"focus/internal/fault/blame"
+	"focus/internal/testkit/slowtest"
 )
 
 // failingJob returns a job whose reward, step or command runs the statement, until pass is called.

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/run/cluster"
-	"focus/cmd/internal/run/engine"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/cluster"
+	"focus/cmd/internal/engine"
+	"focus/cmd/internal/job"
 	"focus/policy"
 )
 

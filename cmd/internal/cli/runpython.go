@@ -16,10 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/notice"
-	"focus/internal/secret"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
 )
 
 // pythonRun is focus run for play of the Python package. It reads a request from standard input, and prints

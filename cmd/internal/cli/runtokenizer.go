@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/cmd/internal/view"
+	"focus/cmd/internal/cli/view"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
-	"focus/internal/hub"
+	"focus/internal/client/hub"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
 )

@@ -3,8 +3,8 @@ package cli
 import (
 	"time"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/account"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/host/account"
 )
 
 // worthTuning is the shortest run that gets advice on speed. In a shorter one, the start and the last rollouts

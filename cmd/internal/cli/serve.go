@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/serve"
-	"focus/internal/hub"
+	"focus/cmd/internal/cli/serve"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
+	"focus/internal/client/hub"
 	"focus/policy"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/tally"
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 )
 
 // counted writes a number with its noun.

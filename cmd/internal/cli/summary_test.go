@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
-	"focus/cmd/internal/run/tally"
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/rollout"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/tally"
-	"focus/internal/downloads"
+	"focus/cmd/internal/engine/tally"
+	"focus/internal/client/downloads"
 )
 
 func TestTheLineOfDownloads(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/run/tally"
-	"focus/internal/downloads"
+	"focus/cmd/internal/engine/tally"
+	"focus/internal/client/downloads"
 	"focus/policy"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/dataset/taskfile"
-	"focus/internal/codetask"
-	"focus/internal/content"
+	"focus/internal/task/codetask"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

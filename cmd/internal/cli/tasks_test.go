@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 )
 
 // namedBadRows is the number of bad rows that `focus tasks --check` names.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/rollout"
 )

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/view"
-	"focus/internal/secret"
+	"focus/cmd/internal/cli/view"
+	"focus/internal/fault/secret"
 )
 
 const viewAddress = "127.0.0.1:8090"

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // endsWith compares the end of a page, after a mark, with what it must be, or writes it.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/run/cluster"
-	"focus/cmd/internal/run/cluster/queue"
-	"focus/cmd/internal/run/engine"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/metrics"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/notice"
-	"focus/internal/secret"
+	"focus/cmd/internal/cli/metrics"
+	"focus/cmd/internal/cluster"
+	"focus/cmd/internal/cluster/queue"
+	"focus/cmd/internal/engine"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
 	"focus/policy"
 )
 

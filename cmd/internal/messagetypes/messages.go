@@ -14,7 +14,7 @@ func workerStub() stub {
 		messages: map[string]message{
 			"SentFrame":         {host + "frame", goWrites},
 			"StepCall":          {host + "toolCall", goWrites},
-			"ContentPart":       {"internal/content.Part", goWrites},
+			"ContentPart":       {"internal/turn/content.Part", goWrites},
 			"AnswerLine":        {host + "answerLine", goReads},
 			"LoadedFiles":       {host + "loadedFiles", goReads},
 			"LoadedTools":       {host + "loadedTools", goReads},
@@ -55,7 +55,7 @@ func workerStub() stub {
 }
 
 func methodStub() stub {
-	const method = "cmd/internal/run/method."
+	const method = "cmd/internal/job/method."
 	return stub{
 		path:  "python/focus_worker/methods/messages.pyi",
 		title: "The inputs, requests and results of context managers, searches, estimators and value models.",
@@ -68,7 +68,7 @@ func methodStub() stub {
 			"NewMessage":  {method + "chatMessage[[]content.Part]", goReads},
 			"NewCall":     {method + "chatCall", goReads},
 			"NewFunction": {method + "chatFunction", goReads},
-			"NewPart":     {"internal/content.Part", goReads},
+			"NewPart":     {"internal/turn/content.Part", goReads},
 			"HintMessage": {"rollout.Message", goReads},
 			"HintCall":    {"rollout.ToolCall", goReads},
 			"HintPicture": {"rollout.PlacedPicture", goReads},
@@ -118,15 +118,15 @@ func methodStub() stub {
 		neverNil: []string{
 			method + "managerInput.News", method + "conversationUpdate.Messages", method + "start.Seed", method + "valueNode.Messages",
 			method + "creditEpisodes.Nodes", method + "creditEpisodes.Rollouts", method + "creditInput.Rollouts", method + "creditResult.Rewards",
-			"internal/outline.Ended.Outline",
+			"internal/turn/outline.Ended.Outline",
 		},
 	}
 }
 
 func jobStub() stub {
 	const (
-		api      = "cmd/internal/run/jobapi."
-		training = "cmd/internal/run/training."
+		api      = "cmd/internal/training/jobapi."
+		training = "cmd/internal/training."
 	)
 	return stub{
 		path:  "python/focus_rollouts/_messages.pyi",
@@ -134,28 +134,28 @@ func jobStub() stub {
 		messages: map[string]message{
 			"JobFlags":        {"cmd/internal/cli.stdinFlags", goReads},
 			"JobAddress":      {"cmd/internal/cli.jobAddress", goWrites},
-			"JobDescription":  {"cmd/internal/run/job.Description", goWrites},
+			"JobDescription":  {"cmd/internal/job.Description", goWrites},
 			"JobReply":        {training + "Description", goWrites},
 			"BatchRequest":    {api + "batchRequest", goReads},
 			"PlayRequest":     {api + "playRequest", goReads},
 			"StepRequest":     {training + "Trained", goReads},
 			"StepReply":       {api + "stepReply", goWrites},
 			"EvaluateRequest": {api + "Evaluation", goReads},
-			"EvaluateReply":   {"cmd/internal/evaluate.Report", goWrites},
+			"EvaluateReply":   {"cmd/internal/cli/evaluate.Report", goWrites},
 			"WarningRequest":  {api + "warningRequest", goReads},
 			"WarningReply":    {api + "warningReply", goWrites},
 			"WarningsReply":   {api + "warningsReply", goWrites},
 			"WeightsRequest":  {api + "weightsRequest", goReads},
 			"ResumeRequest":   {training + "Moved", goReads},
-			"EndRequest":      {"cmd/internal/run/program.Ending", goReads},
+			"EndRequest":      {"cmd/internal/program.Ending", goReads},
 			"ErrorReply":      {api + "errorReply", goWrites},
 			"State":           {training + "State", goWrites},
-			"Step":            {"cmd/internal/run/rundir.Step", goWrites},
+			"Step":            {"cmd/internal/job/rundir.Step", goWrites},
 
 			"PolicyDescription": {"policy.Description", goWrites},
-			"JobWarning":        {"internal/notice.Warning", goWrites},
+			"JobWarning":        {"internal/fault/notice.Warning", goWrites},
 			"PolicyWeights":     {"policy.Weights", goWrites},
 		},
-		neverNil: []string{api + "warningsReply.Notices", "cmd/internal/run/job.Description.Keys", "cmd/internal/run/job.Description.Sources"},
+		neverNil: []string{api + "warningsReply.Notices", "cmd/internal/job.Description.Keys", "cmd/internal/job.Description.Sources"},
 	}
 }

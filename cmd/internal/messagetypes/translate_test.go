@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/messagetypes/testdata/fixture"
-	"focus/internal/legacy"
-	"focus/internal/outline"
+	"focus/internal/resume/legacy"
+	"focus/internal/turn/outline"
 	"focus/rollout"
 )
 
@@ -165,11 +165,11 @@ func requiredKeys(c *class) (names []string) {
 
 func TestTheTypesFitWhatGoWrites(t *testing.T) {
 	for goName, value := range map[string]any{
-		fixtures + "Message":        &fixture.Message{},
-		"rollout.Message":           &rollout.Message{},
-		"rollout.ScoreResult":       &rollout.ScoreResult{},
-		"internal/outline.Ended":    &outline.Ended{},
-		"internal/legacy.Behaviors": &legacy.Behaviors{},
+		fixtures + "Message":               &fixture.Message{},
+		"rollout.Message":                  &rollout.Message{},
+		"rollout.ScoreResult":              &rollout.ScoreResult{},
+		"internal/turn/outline.Ended":      &outline.Ended{},
+		"internal/resume/legacy.Behaviors": &legacy.Behaviors{},
 	} {
 		t.Run(goName, func(t *testing.T) {
 			all := classesOf(t, stubOf(goName, goWrites))

@@ -3,7 +3,7 @@ package summary
 import (
 	"unicode/utf8"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 	"focus/rollout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 // compactJSON returns raw without spaces between its values. Numbers and the order of

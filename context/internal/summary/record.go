@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 	"focus/rollout"
 )
 

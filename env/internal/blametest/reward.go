@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/reward"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

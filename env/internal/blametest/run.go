@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 //go:embed known.py

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"focus/internal/blame"
-	"focus/internal/outside"
+	"focus/internal/fault/blame"
+	"focus/internal/resume/outside"
 )
 
 // ErrCrowded says that other calls may be the reason why a call was late.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 const limit = 10 * time.Second

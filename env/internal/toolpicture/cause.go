@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

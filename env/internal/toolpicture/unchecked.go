@@ -1,7 +1,7 @@
 package toolpicture
 
 import (
-	"focus/internal/content"
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 

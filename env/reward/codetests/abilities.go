@@ -9,9 +9,9 @@ import (
 
 	"focus/env/internal/hacks"
 	"focus/env/reward"
-	"focus/internal/blame"
-	"focus/internal/codetask"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
+	"focus/internal/task/codetask"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"focus/env/reward"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 

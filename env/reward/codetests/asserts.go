@@ -11,9 +11,9 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"focus/env/internal/hacks"
-	"focus/internal/codetask"
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/task/codetask"
+	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
 

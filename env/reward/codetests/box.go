@@ -6,7 +6,7 @@ import (
 	"io"
 	"io/fs"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/codetask"
+	"focus/internal/task/codetask"
 )
 
 // errUnusable marks tests that cannot give a verdict on any reply.

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"focus/env/reward"
-	"focus/internal/defaults"
+	"focus/internal/config/defaults"
 	"focus/internal/sandbox"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/env/reward"
-	"focus/internal/goldens"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/goldens"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/internal/hacks"
-	"focus/internal/blame"
-	"focus/internal/slowtest"
+	"focus/internal/fault/blame"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -18,7 +18,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // openWithPackages returns the reward and its Python, which has the packages of .ci/pins/code.txt.

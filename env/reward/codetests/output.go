@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // tolerance is the absolute or relative error that programming contests usually allow in a number. checker.py has the

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // blameRefusal returns an error if a reply has failed after Landlock refused something, and the row's tests can be what

@@ -12,7 +12,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestARefusalUnderLandlockIsInTheRow(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestTheReportShowsTheFirstFailure(t *testing.T) {

@@ -15,13 +15,13 @@ import (
 
 	"focus/env/python"
 	"focus/env/reward"
-	"focus/internal/blame"
-	"focus/internal/codetask"
-	"focus/internal/defaults"
-	"focus/internal/notice"
+	"focus/internal/config/defaults"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/standstill"
+	"focus/internal/fault/throttle"
 	"focus/internal/sandbox"
-	"focus/internal/standstill"
-	"focus/internal/throttle"
+	"focus/internal/task/codetask"
 	"focus/rollout"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"focus/env/python"
 	"focus/env/reward"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )

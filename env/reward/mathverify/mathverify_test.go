@@ -14,7 +14,7 @@ import (
 
 	"focus/env/python"
 	"focus/env/reward"
-	"focus/internal/goldens"
+	"focus/internal/testkit/goldens"
 	"focus/rollout"
 )
 

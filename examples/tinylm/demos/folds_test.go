@@ -12,7 +12,7 @@ import (
 	"focus/env"
 	"focus/env/expert"
 	"focus/env/notes"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/internal/wire"
 )

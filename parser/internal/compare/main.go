@@ -10,7 +10,7 @@ import (
 	"log"
 	"os"
 
-	"focus/internal/template"
+	"focus/internal/turn/template"
 	"focus/parser"
 	"focus/parser/internal/pyregex"
 	"focus/rollout"

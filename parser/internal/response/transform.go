@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 	"focus/parser/internal/pyregex"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/pyjson"
-	"focus/internal/weightfiles"
+	"focus/internal/client/weightfiles"
+	"focus/internal/text/pyjson"
 )
 
 // Checkpoint is a complete folder of model weights in the format of Hugging Face.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 )
 
 // Conn sends HTTP requests to one inference server.

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"focus/internal/blame"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/blame"
 	"focus/policy"
 )
 

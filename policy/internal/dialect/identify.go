@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 )
 

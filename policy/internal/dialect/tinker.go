@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"focus/internal/concurrency"
+	"focus/internal/host/concurrency"
 	"focus/policy/internal/pool"
 	"focus/rollout"
 )

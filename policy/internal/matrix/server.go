@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"focus/internal/gpu"
+	"focus/internal/testkit/gpu"
 	"focus/policy/internal/pool"
 )
 

@@ -3,7 +3,7 @@ package main
 import (
 	"slices"
 
-	"focus/internal/gpu"
+	"focus/internal/testkit/gpu"
 	"focus/rollout"
 )
 

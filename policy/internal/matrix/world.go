@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"focus/internal/gpu"
+	"focus/internal/testkit/gpu"
 	"focus/rollout"
 )
 

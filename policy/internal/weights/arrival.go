@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/checkpoint"
 )
 

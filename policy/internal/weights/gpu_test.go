@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"
 )

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync/atomic"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/checkpoint"
 )
 

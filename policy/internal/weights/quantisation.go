@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/policy/internal/checkpoint"
 )
 

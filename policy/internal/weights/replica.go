@@ -13,7 +13,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"

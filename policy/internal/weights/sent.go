@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // Begin records the servers' checksums and logprobs at the start of a training, and warns about the servers on which

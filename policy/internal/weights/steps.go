@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // This file has the steps of an update of the weights, for SGLang and for vLLM. focus serve has the routes of vLLM. The

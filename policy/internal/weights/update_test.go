@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/slowtest"
-	"focus/internal/weightstest"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/testkit/weightstest"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"

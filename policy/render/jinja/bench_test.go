@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/goldens"
+	"focus/internal/testkit/goldens"
 )
 
 // cpuTime returns the CPU time of the process. It is more reliable than wall time on a busy machine.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/big"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 // floatRepr returns Python's repr of a float.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // snippets are small templates with the text that CPython's Jinja2 renders. testdata/make_snippets.py writes them.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/goldens"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/goldens"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestErrors(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 // jsonWriter implements Python's json.dumps for the values of a template. It walks them itself, because each text

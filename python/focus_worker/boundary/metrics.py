@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from ..runtime.messages import StepAnswer
 
-# internal/scoring/metrics.go has the same limits.
+# internal/turn/scoring/metrics.go has the same limits.
 MAX_METRICS = 128
 MAX_DEPTH = 4
 

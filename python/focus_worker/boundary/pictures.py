@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 Part = dict[str, str]
 
-# The Go package internal/picture has the same limits and formats. focus checks each picture again.
+# The Go package internal/turn/picture has the same limits and formats. focus checks each picture again.
 MAX_BYTES = 32 << 20
 MAX_PIXELS = 50_000_000
 MAGIC = re.compile(

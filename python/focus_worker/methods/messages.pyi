@@ -8,7 +8,7 @@ from typing import Any, TypedDict
 
 from typing_extensions import NotRequired
 
-# cmd/internal/run/method.answer, which Go writes.
+# cmd/internal/job/method.answer, which Go writes.
 class AskAnswer(TypedDict):
     text: str
     reasoning: str
@@ -21,7 +21,7 @@ class AskAnswer(TypedDict):
     paused: NotRequired[int]
     wait: NotRequired[bool]
 
-# cmd/internal/run/method.question, which Go reads.
+# cmd/internal/job/method.question, which Go reads.
 class AskRequest(TypedDict):
     messages: NotRequired[Sequence[MessageItem] | None]
     max_tokens: NotRequired[int | None]
@@ -37,7 +37,7 @@ class AskRequest(TypedDict):
     results: NotRequired[Sequence[str] | None]
     within: NotRequired[Sequence[int] | None]
 
-# cmd/internal/run/method.builtInAnswer, which Go writes.
+# cmd/internal/job/method.builtInAnswer, which Go writes.
 class BuiltInAnswer(TypedDict):
     head: int
     messages: NotRequired[list[ChatMessage]]
@@ -46,30 +46,30 @@ class BuiltInAnswer(TypedDict):
     reasons: NotRequired[list[str]]
     declined: NotRequired[bool]
 
-# cmd/internal/run/method.builtInCall, which Go reads.
+# cmd/internal/job/method.builtInCall, which Go reads.
 class BuiltInCall(TypedDict):
     section: NotRequired[str]
     messages: NotRequired[Sequence[MessageItem] | None]
     count: NotRequired[int]
 
-# cmd/internal/run/method.definition.Triggers, which Go reads.
+# cmd/internal/job/method.definition.Triggers, which Go reads.
 class BuiltInTrigger(TypedDict):
     tokens: NotRequired[int]
     turns: NotRequired[int]
     counter: NotRequired[StateCounter | None]
 
-# cmd/internal/run/method.chatCall, which Go writes.
+# cmd/internal/job/method.chatCall, which Go writes.
 class ChatCall(TypedDict):
     id: str
     type: str
     function: ChatFunction
 
-# cmd/internal/run/method.chatFunction, which Go writes.
+# cmd/internal/job/method.chatFunction, which Go writes.
 class ChatFunction(TypedDict):
     name: str
     arguments: str
 
-# cmd/internal/run/method.chatMessage[any], which Go writes.
+# cmd/internal/job/method.chatMessage[any], which Go writes.
 class ChatMessage(TypedDict):
     role: str
     content: Any
@@ -78,13 +78,13 @@ class ChatMessage(TypedDict):
     tool_call_id: NotRequired[str]
     name: NotRequired[str]
 
-# cmd/internal/run/method.start, which Go writes.
+# cmd/internal/job/method.start, which Go writes.
 class ConversationStart(TypedDict):
     row: NotRequired[dict[str, Any]]
     row_name: NotRequired[str]
     seed: list[ChatMessage]
 
-# cmd/internal/run/method.conversationUpdate, which Go writes.
+# cmd/internal/job/method.conversationUpdate, which Go writes.
 ConversationUpdate = TypedDict(
     "ConversationUpdate",
     {
@@ -99,7 +99,7 @@ ConversationUpdate = TypedDict(
     },
 )
 
-# cmd/internal/run/method.creditEpisode, which Go writes.
+# cmd/internal/job/method.creditEpisode, which Go writes.
 class CreditEpisode(TypedDict):
     reward: float
     rewards: dict[str, float | None]
@@ -109,7 +109,7 @@ class CreditEpisode(TypedDict):
     stop: str
     output: NotRequired[str]
 
-# cmd/internal/run/method.creditEpisodes, which Go writes.
+# cmd/internal/job/method.creditEpisodes, which Go writes.
 class CreditInput(TypedDict):
     rehearsal: bool
     row: dict[str, Any]
@@ -122,14 +122,14 @@ class CreditInput(TypedDict):
     segments: list[PlacedSegment] | None
     earlier: NotRequired[EarlierCreditInput]
 
-# cmd/internal/run/method.creditNode, which Go writes.
+# cmd/internal/job/method.creditNode, which Go writes.
 class CreditNode(TypedDict):
     parent: int
     value: float | None
     begin: NotRequired[str]
     say: NotRequired[list[Message]]
 
-# cmd/internal/run/method.creditRollout, which Go writes.
+# cmd/internal/job/method.creditRollout, which Go writes.
 class CreditRollout(TypedDict):
     reward: float
     rewards: dict[str, float | None]
@@ -139,13 +139,13 @@ class CreditRollout(TypedDict):
     messages: list[int] | None
     prompt: int
 
-# cmd/internal/run/method.creditSegment, which Go writes.
+# cmd/internal/job/method.creditSegment, which Go writes.
 class CreditSegment(TypedDict):
     text: int
     tokens: int
     node: int
 
-# cmd/internal/run/method.creditTurn, which Go writes.
+# cmd/internal/job/method.creditTurn, which Go writes.
 class CreditTurn(TypedDict):
     kind: str
     agent: str
@@ -154,7 +154,7 @@ class CreditTurn(TypedDict):
     reward: float
     segments: list[CreditSegment] | None
 
-# cmd/internal/run/method.creditInput, which Go writes.
+# cmd/internal/job/method.creditInput, which Go writes.
 class EarlierCreditInput(TypedDict):
     task: str
     rehearsal: bool
@@ -163,12 +163,12 @@ class EarlierCreditInput(TypedDict):
     rollouts: list[CreditRollout]
     texts: list[str] | None
 
-# cmd/internal/run/method.expandAnswer, which Go writes.
+# cmd/internal/job/method.expandAnswer, which Go writes.
 class ExpandAnswer(TypedDict):
     paths: list[list[SearchNode]]
     root: NotRequired[list[ChatMessage]]
 
-# cmd/internal/run/method.expandCall, which Go reads.
+# cmd/internal/job/method.expandCall, which Go reads.
 class ExpandRequest(TypedDict):
     nodes: NotRequired[Sequence[int] | None]
     steps: NotRequired[int]
@@ -201,15 +201,15 @@ class HintPicture(TypedDict):
     height: NotRequired[int]
     at: NotRequired[int]
 
-# internal/content.ImageURL, which Go reads.
+# internal/turn/content.ImageURL, which Go reads.
 class ImageURL(TypedDict):
     url: NotRequired[str]
 
-# cmd/internal/run/method.loadedCode, which Go reads.
+# cmd/internal/job/method.loadedCode, which Go reads.
 class LoadedCode(TypedDict):
     code: NotRequired[Mapping[str, str] | None]
 
-# cmd/internal/run/method.definition, which Go reads.
+# cmd/internal/job/method.definition, which Go reads.
 class ManagerDefinition(TypedDict):
     compacts: NotRequired[bool]
     tools: NotRequired[Sequence[ToolSchema] | None]
@@ -225,14 +225,14 @@ class ManagerDefinition(TypedDict):
     extends: NotRequired[str]
     has_trigger: NotRequired[bool]
 
-# cmd/internal/run/method.hooks, which Go reads.
+# cmd/internal/job/method.hooks, which Go reads.
 class ManagerHooks(TypedDict):
     decides: NotRequired[bool]
     initializes: NotRequired[bool]
     checks_policy: NotRequired[bool]
     branch_points: NotRequired[str]
 
-# cmd/internal/run/method.managerInput, which Go writes.
+# cmd/internal/job/method.managerInput, which Go writes.
 class ManagerInput(TypedDict):
     task: str
     branch: str
@@ -251,13 +251,13 @@ class ManagerInput(TypedDict):
     fired: NotRequired[bool]
     policy: NotRequired[PolicyTraits]
 
-# cmd/internal/run/method.managerRequest, which Go reads.
+# cmd/internal/job/method.managerRequest, which Go reads.
 class ManagerRequest(TypedDict):
     workspace: NotRequired[WorkspaceUse | None]
     built_in: NotRequired[BuiltInCall | None]
     model: NotRequired[str]
 
-# cmd/internal/run/method.managerResult, which Go reads.
+# cmd/internal/job/method.managerResult, which Go reads.
 class ManagerResult(TypedDict):
     messages: NotRequired[Sequence[MessageItem] | None]
     state: NotRequired[str]
@@ -283,7 +283,7 @@ class Message(TypedDict):
     tool_call_id: NotRequired[str]
     name: NotRequired[str]
 
-# cmd/internal/run/method.item, which Go reads.
+# cmd/internal/job/method.item, which Go reads.
 class MessageItem(TypedDict):
     at: NotRequired[int | None]
     seed: NotRequired[int | None]
@@ -292,7 +292,7 @@ class MessageItem(TypedDict):
     edits: NotRequired[int | None]
     ids: NotRequired[Sequence[object] | None]
 
-# cmd/internal/run/method.workerStep, which Go reads.
+# cmd/internal/job/method.workerStep, which Go reads.
 class MethodStep(TypedDict):
     needs: NotRequired[Sequence[object] | None]
     result: NotRequired[object]
@@ -304,18 +304,18 @@ class MethodStep(TypedDict):
     unknown: NotRequired[bool]
     verify: NotRequired[bool]
 
-# cmd/internal/run/method.chatCall, which Go reads.
+# cmd/internal/job/method.chatCall, which Go reads.
 class NewCall(TypedDict):
     id: NotRequired[str]
     type: NotRequired[str]
     function: NotRequired[NewFunction]
 
-# cmd/internal/run/method.chatFunction, which Go reads.
+# cmd/internal/job/method.chatFunction, which Go reads.
 class NewFunction(TypedDict):
     name: NotRequired[str]
     arguments: NotRequired[str]
 
-# cmd/internal/run/method.chatMessage[[]content.Part], which Go reads.
+# cmd/internal/job/method.chatMessage[[]content.Part], which Go reads.
 class NewMessage(TypedDict):
     role: NotRequired[str]
     content: NotRequired[Sequence[NewPart] | None]
@@ -324,23 +324,23 @@ class NewMessage(TypedDict):
     tool_call_id: NotRequired[str]
     name: NotRequired[str]
 
-# internal/content.Part, which Go reads.
+# internal/turn/content.Part, which Go reads.
 class NewPart(TypedDict):
     type: NotRequired[str]
     text: NotRequired[str]
     image_url: NotRequired[ImageURL | None]
 
-# cmd/internal/run/method.nodeNotes, which Go writes.
+# cmd/internal/job/method.nodeNotes, which Go writes.
 class NodeNotes(TypedDict):
     text: str
     logprobs: str | None
 
-# cmd/internal/run/method.openReply, which Go writes.
+# cmd/internal/job/method.openReply, which Go writes.
 class OpenReply(TypedDict):
     open_ids: list[int] | None
     open_text: str
 
-# internal/outline.Outline, which Go writes.
+# internal/turn/outline.Outline, which Go writes.
 class Outline(TypedDict):
     messages: list[Piece] | None
     aside: NotRequired[int]
@@ -354,7 +354,7 @@ class Outline(TypedDict):
     rewards: NotRequired[dict[str, float | None]]
     row: NotRequired[Any]
 
-# internal/outline.Piece, which Go writes.
+# internal/turn/outline.Piece, which Go writes.
 class Piece(TypedDict):
     message: NotRequired[Message]
     row: NotRequired[int]
@@ -368,7 +368,7 @@ class PlacedPicture(TypedDict):
     height: int
     at: int
 
-# cmd/internal/run/method.placedSegment, which Go writes.
+# cmd/internal/job/method.placedSegment, which Go writes.
 class PlacedSegment(TypedDict):
     characters: NotRequired[int]
     text: NotRequired[str]
@@ -380,7 +380,7 @@ class PlacedSegment(TypedDict):
     no_logprobs: NotRequired[bool]
     node: int
 
-# cmd/internal/run/method.policyTraits, which Go writes.
+# cmd/internal/job/method.policyTraits, which Go writes.
 class PolicyTraits(TypedDict):
     kind: str
     model: str
@@ -388,13 +388,13 @@ class PolicyTraits(TypedDict):
     exact_tokens: bool
     can_score: bool
 
-# cmd/internal/run/method.rolloutCredit, which Go reads.
+# cmd/internal/job/method.rolloutCredit, which Go reads.
 class RolloutCredit(TypedDict):
     all: NotRequired[float | None]
     each: NotRequired[Sequence[float | None] | None]
     tokens: NotRequired[Mapping[str, Sequence[float] | None] | None]
 
-# cmd/internal/run/method.scoreCall, which Go reads.
+# cmd/internal/job/method.scoreCall, which Go reads.
 class ScoreRequest(TypedDict):
     messages: NotRequired[Sequence[MessageItem] | None]
     tools: NotRequired[bool]
@@ -413,7 +413,7 @@ class ScoreResult(TypedDict):
     version: str
     too_long: NotRequired[str]
 
-# cmd/internal/run/method.scorerDefinition, which Go reads.
+# cmd/internal/job/method.scorerDefinition, which Go reads.
 ScorerDefinition = TypedDict(
     "ScorerDefinition",
     {
@@ -424,14 +424,14 @@ ScorerDefinition = TypedDict(
     },
 )
 
-# cmd/internal/run/method.scorerResult, which Go reads.
+# cmd/internal/job/method.scorerResult, which Go reads.
 class ScorerResult(TypedDict):
     numbers: NotRequired[object]
     state: NotRequired[str]
     doubt: NotRequired[str]
     changes: NotRequired[Sequence[str] | None]
 
-# cmd/internal/run/method.searchDefinition, which Go reads.
+# cmd/internal/job/method.searchDefinition, which Go reads.
 class SearchDefinition(TypedDict):
     reward: NotRequired[bool]
     value: NotRequired[bool]
@@ -441,7 +441,7 @@ class SearchDefinition(TypedDict):
     shared: NotRequired[bool]
     planned: NotRequired[int]
 
-# cmd/internal/run/method.searchInput, which Go writes.
+# cmd/internal/job/method.searchInput, which Go writes.
 class SearchInput(TypedDict):
     row: dict[str, Any]
     seed: int
@@ -450,7 +450,7 @@ class SearchInput(TypedDict):
     state: NotRequired[dict[str, Any]]
     shared: NotRequired[dict[str, float]]
 
-# cmd/internal/run/method.searchNode, which Go writes.
+# cmd/internal/job/method.searchNode, which Go writes.
 class SearchNode(TypedDict):
     id: int
     drop: NotRequired[int]
@@ -466,7 +466,7 @@ class SearchNode(TypedDict):
     reward: NotRequired[float]
     value: NotRequired[float]
 
-# cmd/internal/run/method.searchReport, which Go reads.
+# cmd/internal/job/method.searchReport, which Go reads.
 class SearchReport(TypedDict):
     read: NotRequired[bool]
     unheld: NotRequired[Sequence[int] | None]
@@ -475,12 +475,12 @@ class SearchReport(TypedDict):
     changes: NotRequired[Sequence[str] | None]
     additions: NotRequired[Sequence[SharedAddition] | None]
 
-# cmd/internal/run/method.searchResult, which Go reads.
+# cmd/internal/job/method.searchResult, which Go reads.
 class SearchResult(TypedDict):
     doubt: NotRequired[str]
     answer: NotRequired[int]
 
-# internal/outline.Segment, which Go writes.
+# internal/turn/outline.Segment, which Go writes.
 class Segment(TypedDict):
     characters: NotRequired[int]
     text: NotRequired[str]
@@ -502,7 +502,7 @@ class StateCounter(TypedDict):
     remaining: NotRequired[str]
     maximum: NotRequired[str]
 
-# cmd/internal/run/method.textTable, which Go writes.
+# cmd/internal/job/method.textTable, which Go writes.
 class TextTable(TypedDict):
     texts: list[str] | None
 
@@ -518,7 +518,7 @@ class ToolSchema(TypedDict):
     description: NotRequired[str]
     parameters: NotRequired[object]
 
-# internal/outline.Turn, which Go writes.
+# internal/turn/outline.Turn, which Go writes.
 class Turn(TypedDict):
     at: int
     observations: NotRequired[int]
@@ -530,12 +530,12 @@ class Turn(TypedDict):
     reward: NotRequired[float]
     segments: NotRequired[list[Segment]]
 
-# cmd/internal/run/method.valueInput, which Go writes.
+# cmd/internal/job/method.valueInput, which Go writes.
 class ValueInput(TypedDict):
     nodes: list[ValueNode]
     rehearsal: bool
 
-# cmd/internal/run/method.valueNode, which Go writes.
+# cmd/internal/job/method.valueNode, which Go writes.
 class ValueNode(TypedDict):
     messages: list[ChatMessage]
     text: str
@@ -543,12 +543,12 @@ class ValueNode(TypedDict):
     truncated: bool
     notes: NotRequired[NodeNotes]
 
-# cmd/internal/run/method.workspaceAnswer, which Go writes.
+# cmd/internal/job/method.workspaceAnswer, which Go writes.
 class WorkspaceAnswer(TypedDict):
     value: Any
     refusal: NotRequired[str]
 
-# cmd/internal/run/method.workspaceUse, which Go reads.
+# cmd/internal/job/method.workspaceUse, which Go reads.
 class WorkspaceUse(TypedDict):
     method: NotRequired[str]
     name: NotRequired[str]

@@ -1,4 +1,4 @@
-"""Collects the facts about an exception from which the Go package internal/blame decides who caused it."""
+"""Collects the facts about an exception from which the Go package internal/fault/blame decides who caused it."""
 
 from __future__ import annotations
 

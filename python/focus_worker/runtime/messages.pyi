@@ -48,7 +48,7 @@ class AnswerToolCall(TypedDict):
     name: NotRequired[str]
     arguments: NotRequired[object]
 
-# internal/legacy.Behaviors, which Go writes.
+# internal/resume/legacy.Behaviors, which Go writes.
 class Behaviors(TypedDict):
     games_get_final_turn: NotRequired[bool]
     close_is_tool: NotRequired[bool]
@@ -119,7 +119,7 @@ class Behaviors(TypedDict):
 class ColumnAnswer(TypedDict):
     reads: NotRequired[bool]
 
-# internal/content.Part, which Go writes.
+# internal/turn/content.Part, which Go writes.
 class ContentPart(TypedDict):
     type: str
     text: NotRequired[str]
@@ -133,7 +133,7 @@ class Episode(TypedDict):
     has_env: NotRequired[bool]
     env_is_elsewhere: NotRequired[bool]
 
-# internal/blame.Evidence, which Go reads.
+# internal/fault/blame.Evidence, which Go reads.
 class Evidence(TypedDict):
     types: NotRequired[Sequence[str] | None]
     text: NotRequired[str]
@@ -157,7 +157,7 @@ class FormAnswer(TypedDict):
 class GPUAnswer(TypedDict):
     used: NotRequired[bool]
 
-# internal/content.ImageURL, which Go writes.
+# internal/turn/content.ImageURL, which Go writes.
 class ImageURL(TypedDict):
     url: str
 
@@ -256,7 +256,7 @@ class Message(TypedDict):
     tool_call_id: NotRequired[str]
     name: NotRequired[str]
 
-# internal/outline.Outline, which Go writes.
+# internal/turn/outline.Outline, which Go writes.
 class Outline(TypedDict):
     messages: list[Piece] | None
     aside: NotRequired[int]
@@ -284,7 +284,7 @@ class Owner(TypedDict):
     paths: list[str] | None
     mirror: str
 
-# internal/outline.Piece, which Go writes.
+# internal/turn/outline.Piece, which Go writes.
 class Piece(TypedDict):
     message: NotRequired[Message]
     row: NotRequired[int]
@@ -362,7 +362,7 @@ class ScoreAnswer(TypedDict):
     guesses: NotRequired[Sequence[str] | None]
     needs_env: NotRequired[bool]
 
-# internal/outline.Segment, which Go writes.
+# internal/turn/outline.Segment, which Go writes.
 class Segment(TypedDict):
     characters: NotRequired[int]
     text: NotRequired[str]
@@ -452,7 +452,7 @@ class ToolSchema(TypedDict):
     description: NotRequired[str]
     parameters: NotRequired[object]
 
-# internal/outline.Turn, which Go writes.
+# internal/turn/outline.Turn, which Go writes.
 class Turn(TypedDict):
     at: int
     observations: NotRequired[int]

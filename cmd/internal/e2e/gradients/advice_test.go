@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // rewardVariance returns the variance of the game's reward, and the mean variance that is left after some moves.

@@ -11,12 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/kinds"
 	"focus/dataset"
 	"focus/env"
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

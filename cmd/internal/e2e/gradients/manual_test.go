@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/kinds"
+	"focus/cmd/internal/job/kinds"
 )
 
 const (

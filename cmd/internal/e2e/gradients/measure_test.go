@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

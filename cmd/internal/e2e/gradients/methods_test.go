@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 // method is a row of the manual's table.

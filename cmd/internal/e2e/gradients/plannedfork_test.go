@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 )
 
 // plannedFork is the method of the gallery, with the given args.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/search/credit"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 func TestEachMethodHasTheVerdictOfTheManual(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/env"
 	"focus/env/countdown"
 	"focus/env/python"
@@ -22,7 +22,7 @@ import (
 	"focus/env/reward/codetests"
 	"focus/env/terminal"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -13,7 +13,7 @@ import (
 	"focus/bench/fake"
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/cli"
-	"focus/cmd/internal/run/foldcheck"
-	"focus/cmd/internal/run/tally"
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/engine/foldcheck"
+	"focus/cmd/internal/engine/tally"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 )
 
 const (

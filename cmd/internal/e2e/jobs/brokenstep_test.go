@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // walk gives 0.5 for each move, and 2 at the end.

@@ -14,7 +14,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // chatAPI serves one model. reply returns the message for a request, or "" if the window is full.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestCodeExample(t *testing.T) {

@@ -7,11 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/shaping"
+	"focus/cmd/internal/engine/shaping"
+	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/internal/config"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/search/credit"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/picture"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/turn/picture"
 )
 
 func TestAResumedRunReplacesACutPicture(t *testing.T) {

@@ -13,12 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/search"
 )
 

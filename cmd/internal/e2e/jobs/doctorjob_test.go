@@ -23,8 +23,8 @@ import (
 	"focus/bench/fake"
 	"focus/cmd"
 	"focus/cmd/internal/cli"
-	"focus/cmd/internal/doctor"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/cli/doctor"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
 )

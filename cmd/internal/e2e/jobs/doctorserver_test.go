@@ -11,7 +11,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestDoctorSaysWhatAServerCanDo(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/internal/downloads"
-	"focus/internal/downloads/downloadstest"
+	"focus/cmd/internal/job"
+	"focus/internal/client/downloads"
+	"focus/internal/client/downloads/downloadstest"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestTheSummaryNamesTheHostsOfDownloads(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestTheKeyTextChoosesWhatStepGets(t *testing.T) {

@@ -24,11 +24,11 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/render"

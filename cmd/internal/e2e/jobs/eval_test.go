@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/evaluate"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/internal/testkit/slowtest"
 )
 
 // evaluated runs an evaluation that must succeed.

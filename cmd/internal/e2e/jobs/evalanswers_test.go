@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestEvalPicksAnswersWithoutTheirRewards(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // exported returns the lines that export prints, and what it says about them.

@@ -13,9 +13,9 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/starts"
+	"focus/cmd/internal/job/starts"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

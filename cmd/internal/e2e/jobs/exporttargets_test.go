@@ -12,7 +12,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // targetsOf returns each reply that a trainer would train, as the contents of all messages up to it.

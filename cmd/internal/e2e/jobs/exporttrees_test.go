@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

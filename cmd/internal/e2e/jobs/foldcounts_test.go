@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/tally"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/engine/tally"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 )
 

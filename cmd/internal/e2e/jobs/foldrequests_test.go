@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job/rundir"
 )
 
 // The third observation does not fit into the request for notes beside the second.

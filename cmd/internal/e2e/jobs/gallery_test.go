@@ -15,9 +15,9 @@ import (
 
 	"focus/bench/fake"
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/env"
-	"focus/internal/picture/picturetest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/policy/render"
 	"focus/policy/tinylm"
 	"focus/rollout"

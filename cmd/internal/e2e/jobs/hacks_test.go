@@ -11,7 +11,7 @@ import (
 	"focus/cmd"
 	"focus/dataset"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestInspectDrawsTheTreeOfATask(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	contexts "focus/context"
 	"focus/search/credit"
 )

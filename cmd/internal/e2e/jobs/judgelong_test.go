@@ -10,7 +10,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestTheSummaryCountsWhatAJudgeCannotReadWhole(t *testing.T) {

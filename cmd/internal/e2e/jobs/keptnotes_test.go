@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job/rundir"
 )
 
 const rewardOfNotes = "def score(episode): return episode.notes == ['" + soundNotes + "']"

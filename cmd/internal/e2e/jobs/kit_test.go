@@ -11,8 +11,8 @@ import (
 	"go.uber.org/goleak"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestMain(m *testing.M) {

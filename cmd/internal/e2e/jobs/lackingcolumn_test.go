@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/slowtest"
 )
 
 // jobOfTwoRows plays one rollout for a row with the column `bonus`, and one for a row without it.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/weightstest"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/weightstest"
 	"focus/policy/tinylm"
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 )
 
 const methodGallery = repository + "/examples/methods"

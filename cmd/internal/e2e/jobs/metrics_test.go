@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/tally"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestNewEnvironmentPlaysAtOnce(t *testing.T) {

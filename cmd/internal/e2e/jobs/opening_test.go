@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 )
 
 // readerKeys returns the keys of a model that makes a move only if its prompt has a text.

@@ -9,7 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // closedShop fails in each kind of code with an error that focus does not know.

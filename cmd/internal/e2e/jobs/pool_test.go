@@ -15,8 +15,8 @@ import (
 
 	"focus/bench/fake"
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job"
+	"focus/internal/testkit/slowtest"
 )
 
 // Four replicas reset, stall and lie, and one is killed and comes back. The rows are those of a

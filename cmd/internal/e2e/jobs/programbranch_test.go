@@ -16,11 +16,11 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/cli"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/env/reward"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

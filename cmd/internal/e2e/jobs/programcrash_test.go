@@ -14,7 +14,7 @@ import (
 
 	"focus/cmd"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // endingAgent asks once, and then ends as its prompt says.

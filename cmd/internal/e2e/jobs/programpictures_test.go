@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/picture/picturetest"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/scripted"

@@ -11,7 +11,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 const crashingAgent = `import json, os, sys, urllib.request

@@ -7,7 +7,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/tinylm"
 	"focus/rollout"
 	"focus/search"

@@ -12,7 +12,7 @@ import (
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
 	forpython "focus/internal/sandbox/served"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // The file uses its sandbox while it is imported, so a failed assertion fails the load.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 
 	"github.com/stretchr/testify/require"
 )

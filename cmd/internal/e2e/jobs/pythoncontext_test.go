@@ -10,7 +10,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 )
 

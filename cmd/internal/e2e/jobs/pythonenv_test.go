@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // lucky is the environment of `focus new env` with a calculator that is sometimes wrong. Extra is

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/env"
 	"focus/policy"
 	"focus/policy/scripted"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestAJobHasNoMorePythonWorkersThanRollouts(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 const countsPages = `def compute_score(data_source, solution_str, ground_truth, extra_info=None):

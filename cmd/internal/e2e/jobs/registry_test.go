@@ -18,7 +18,7 @@ import (
 
 	"focus/cmd"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestAnOutageOfARegistryCostsNoRow(t *testing.T) {

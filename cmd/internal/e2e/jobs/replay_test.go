@@ -11,7 +11,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // Rollouts of groups, folds and trees are played again as they were.

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

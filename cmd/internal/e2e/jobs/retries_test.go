@@ -19,10 +19,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 	"focus/env"
 	"focus/env/calculator"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/vllm"
 	"focus/rollout"
 )

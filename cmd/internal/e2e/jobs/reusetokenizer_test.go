@@ -10,7 +10,7 @@ import (
 
 	"focus/bench/fake"
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestAReusedRunNamesTheTokenizerOfAServerThatIsOff(t *testing.T) {

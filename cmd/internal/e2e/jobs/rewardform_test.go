@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/slowtest"
 )
 
 const rewardsOfForms = `

@@ -12,7 +12,7 @@ import (
 
 	"focus/cmd"
 	"focus/env/reward"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 )

@@ -21,7 +21,7 @@ import (
 	"focus/cmd/internal/cli"
 	"focus/dataset"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 )
 

@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/notice"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 	"focus/search"
 )

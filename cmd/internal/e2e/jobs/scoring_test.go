@@ -14,7 +14,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

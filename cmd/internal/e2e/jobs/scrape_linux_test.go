@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/view/viewtest"
+	"focus/cmd/internal/cli/view/viewtest"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // bytesRead returns what a process has read so far, by the count of the kernel.

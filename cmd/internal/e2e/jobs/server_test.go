@@ -17,7 +17,7 @@ import (
 	"focus/bench/fake"
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/tinylm"

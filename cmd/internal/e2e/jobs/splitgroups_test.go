@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // paysOnce gives a bonus for each answer that is new for its task. Only `step` changes the global variable.

@@ -10,7 +10,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // The job's own summary is the oracle. Each bug is in one of two tasks.

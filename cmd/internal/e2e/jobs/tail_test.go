@@ -17,7 +17,7 @@ import (
 
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestTailOfACompleteRun(t *testing.T) {

@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/internal/picture/picturetest"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/turn/picture/picturetest"
 	"focus/policy"
 )
 

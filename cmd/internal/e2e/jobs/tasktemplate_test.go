@@ -14,8 +14,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/rundir"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/render"
 )
 

@@ -22,7 +22,7 @@ import (
 	"focus/bench/fake"
 	"focus/cmd"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/server"
 	"focus/rollout"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // taughtProgram gives no reward, and sends a message of its own before the task. As a command, it shows

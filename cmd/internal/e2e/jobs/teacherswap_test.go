@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 func TestNoRowHasTheScoresOfASwappedTeacher(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/run/job"
-	"focus/internal/notice"
+	"focus/cmd/internal/job"
+	"focus/internal/fault/notice"
 )
 
 // requireWarning requires a warning that matches a pattern. With an empty pattern, the code must have none.

@@ -14,11 +14,11 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/tally"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 )
 

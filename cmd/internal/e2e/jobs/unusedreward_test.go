@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 )
 
 func TestNoRewardIsDroppedUnseen(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 
 	"focus/agent"
 	"focus/cmd"
-	"focus/cmd/internal/view"
-	"focus/cmd/internal/view/viewtest"
+	"focus/cmd/internal/cli/view"
+	"focus/cmd/internal/cli/view/viewtest"
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/evaluate"
-	"focus/internal/notice"
+	"focus/cmd/internal/cli/evaluate"
+	"focus/internal/fault/notice"
 )
 
 // warningJob has one warning about its rows, one about its policy, and one that only its rollouts show.

@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
-	"focus/internal/slowtest"
-	"focus/internal/weightstest"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/testkit/weightstest"
 	"focus/policy/tinylm"
 )
 

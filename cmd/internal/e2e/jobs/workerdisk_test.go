@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/cmd/internal/run/job"
-	"focus/internal/picture"
-	"focus/internal/slowtest"
+	"focus/cmd/internal/job"
+	"focus/internal/testkit/slowtest"
+	"focus/internal/turn/picture"
 	"focus/rollout"
 )
 

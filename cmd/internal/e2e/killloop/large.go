@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"focus/bench/fake"
-	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/job"
 )
 
 // group is the number of rollouts of a task in a large run.

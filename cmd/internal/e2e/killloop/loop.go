@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/bench/fake"
-	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/seeded"
+	"focus/cmd/internal/e2e/seeded"
+	"focus/cmd/internal/job"
 )
 
 var chance = seeded.New()

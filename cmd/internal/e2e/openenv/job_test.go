@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"focus/cmd"
-	"focus/internal/openenvtest"
+	"focus/internal/testkit/openenvtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -7,10 +7,10 @@ import re
 import sys
 
 MOVED = {
-    r"focus/internal/(job\.(Deps|Estimator|Registry|ValueModel)|engine\.(Abilities|Player))\b": r"focus/cmd/internal/run/\1",
-    r"\(ValueModel,": "(focus/cmd/internal/run/job.ValueModel,",
-    r"focus/internal/base/chatapi\.Config\b": "focus/internal/chatapi.Config",
-    r"(^|focus/policy\.)(Template|Written)\b": r"focus/internal/template.\2",
+    # Internal packages change their folders, but keep their names.
+    r"focus/(cmd/)?internal/(\w+/)*": "internal/",
+    r"\(ValueModel,": "(internal/job.ValueModel,",
+    r"(^|focus/policy\.)(Template|Written)\b": r"internal/template.\2",
 }
 
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/serve"
+	"focus/cmd/internal/cli/serve"
 	"focus/policy"
 	"focus/policy/tinylm"
 	"focus/rollout"

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // parallelTrainings trainings run side by side, because they mostly wait.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 // pythonToken matches the strings and words of a value that Python has printed.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/pyjson"
+	"focus/internal/text/pyjson"
 )
 
 // Closed ends a list or an object. It replaces the comma after the last item.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path"
 
-	"focus/internal/lazyregexp"
-	"focus/internal/yamltext"
+	"focus/internal/text/lazyregexp"
+	"focus/internal/text/yamltext"
 )
 
 const cardFile = "README.md"

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"focus/dataset/taskfile/internal/rowfile"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 var (

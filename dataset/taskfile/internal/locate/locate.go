@@ -15,7 +15,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
-	"focus/internal/hub"
+	"focus/internal/client/hub"
 )
 
 // Query says which part of a folder or of a data set on the hub is wanted.

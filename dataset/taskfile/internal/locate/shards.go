@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 )
 
 // IsPicture reports whether bytes begin like an image file. Valid UTF-8 never counts, because an SVG file can also be

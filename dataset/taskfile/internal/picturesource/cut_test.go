@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads/downloadstest"
 )
 
 func TestACancelledDownloadIsNoPicture(t *testing.T) {

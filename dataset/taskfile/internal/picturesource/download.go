@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/backoff"
-	"focus/internal/service"
+	"focus/internal/client/service"
+	"focus/internal/fault/backoff"
 )
 
 const (

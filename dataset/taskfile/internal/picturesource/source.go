@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/picture"
+	"focus/internal/turn/picture"
 )
 
 // Kind says where the bytes of a picture are.

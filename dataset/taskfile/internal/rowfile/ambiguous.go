@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // ambiguousForm is a form of cell that can mean one thing in a spreadsheet and another to a reward. A German

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // cellReader splits CSV into cells. A quote in the middle of a cell is text, as in `a 5" nail`.

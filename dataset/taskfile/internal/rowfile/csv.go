@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"focus/dataset/taskfile/internal/jsontext"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 var jsonLine = lazyregexp.New(`(?m)^(\[\s*)?\{\s*"[^"]`)

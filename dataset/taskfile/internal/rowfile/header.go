@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // headerLines is the number of lines in which the header is looked for.

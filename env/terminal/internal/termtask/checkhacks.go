@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"focus/env/internal/hacks"
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 var pythonPath = lazyregexp.New(`[\w./-]+\.py\b`)

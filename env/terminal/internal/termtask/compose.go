@@ -13,9 +13,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"focus/internal/lazyregexp"
-	"focus/internal/taskfolder"
-	"focus/internal/yamltext"
+	"focus/internal/task/taskfolder"
+	"focus/internal/text/lazyregexp"
+	"focus/internal/text/yamltext"
 )
 
 // service is the only service of a task's Docker Compose file.

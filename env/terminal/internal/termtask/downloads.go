@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/downloads"
+	"focus/internal/client/downloads"
 	"focus/internal/sandbox"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/blame"
-	"focus/internal/downloads"
-	"focus/internal/lazyregexp"
-	"focus/internal/notice"
+	"focus/internal/client/downloads"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 // needs is what a task's trial run without the model has shown about its downloads. Requests are named by

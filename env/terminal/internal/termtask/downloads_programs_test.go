@@ -23,8 +23,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/downloads"
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads"
+	"focus/internal/client/downloads/downloadstest"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )

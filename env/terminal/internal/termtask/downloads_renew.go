@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/blame"
-	"focus/internal/downloads"
-	"focus/internal/notice"
+	"focus/internal/client/downloads"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 )
 
 // runTrial runs a task without the model, to check that it works. If old files in the download cache may harm the task,

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads/downloadstest"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 )
 

@@ -14,12 +14,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/downloads"
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads"
+	"focus/internal/client/downloads/downloadstest"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 )
 
 // runnerWith returns a runner whose sandboxes have this machine's programs. The web must be started first.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/downloads/downloadstest"
+	"focus/internal/client/downloads/downloadstest"
 	"focus/internal/sandbox"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"focus/internal/blame"
-	"focus/internal/downloads"
+	"focus/internal/client/downloads"
+	"focus/internal/fault/blame"
 )
 
 // This file decides which failed downloads a job waits for. A job waits for a download that has the verdict Gone, and

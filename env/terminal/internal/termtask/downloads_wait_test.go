@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/downloads"
+	"focus/internal/client/downloads"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/internal/hacks"
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
-	"focus/internal/slowtest"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

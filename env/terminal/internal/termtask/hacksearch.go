@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"focus/env/internal/hacks"
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 // hackSearch looks for proof that a reward is owed to a hack in the model's Python.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"focus/internal/sandbox"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
 )
 
 // harborFolders are the folders that Harbor makes in every container.

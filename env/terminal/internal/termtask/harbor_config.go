@@ -11,9 +11,9 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
+	"focus/internal/text/lazyregexp"
 )
 
 // harborConfig is the task.toml of a Harbor task. The keys and their defaults come from harbor/models/task/config.py in

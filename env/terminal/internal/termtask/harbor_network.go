@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // network reads what a section of task.toml allows on the network. It returns baseline if the section names no mode.

@@ -25,9 +25,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
 	"focus/rollout"
 )
 

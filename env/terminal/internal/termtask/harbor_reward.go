@@ -13,8 +13,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"focus/internal/lazyregexp"
-	"focus/internal/scoring"
+	"focus/internal/text/lazyregexp"
+	"focus/internal/turn/scoring"
 )
 
 // meanKey is the value of [Task].RewardKey that asks for the mean of all numbers in a reward.json.

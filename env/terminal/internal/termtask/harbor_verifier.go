@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 // These are the paths of the files that a Harbor verifier writes: see harbor/models/trial/paths.py.

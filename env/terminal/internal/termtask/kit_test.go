@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/sandbox/sandboxtest"
-	"focus/internal/slowtest"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
 

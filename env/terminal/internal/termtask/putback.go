@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"focus/internal/notice"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 )
 

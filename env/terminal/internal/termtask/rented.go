@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/blame"
-	"focus/internal/downloads"
+	"focus/internal/client/downloads"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
 	"focus/rollout"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
 

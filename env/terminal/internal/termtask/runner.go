@@ -11,10 +11,10 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/standstill"
 	"focus/internal/sandbox"
-	"focus/internal/standstill"
 )
 
 // Runner opens and verifies the sandboxes of tasks. It is safe for concurrent use.

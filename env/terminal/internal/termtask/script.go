@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 // repository is a row of SWE-bench, or of a data set in the same format.

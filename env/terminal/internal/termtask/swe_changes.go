@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 // The model's changes are the difference between its files and the files of an untouched sandbox. Its .git and its

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 // patchHead matches the lines of a patch that name a file. Only the fourth form has no a/ or b/ before the name.

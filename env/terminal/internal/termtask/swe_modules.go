@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 //go:embed focus_modules.py

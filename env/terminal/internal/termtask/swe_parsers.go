@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // The lists FAIL_TO_PASS and PASS_TO_PASS of a row have the names of tests that SWE-bench's parsers made, with all

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 // suite says how the tests of a repository are run, and how their results are read.

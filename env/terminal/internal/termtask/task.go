@@ -12,7 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"focus/internal/sandbox"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
 	"focus/rollout"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"unicode"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
-	"focus/internal/taskfolder"
+	"focus/internal/task/taskfolder"
+	"focus/internal/text/lazyregexp"
 )
 
 // readTerminalBench reads a folder with task.yaml. The keys and their defaults come from the class Task in

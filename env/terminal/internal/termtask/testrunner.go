@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 // A part is a piece of the test runner: a program with its packages, or start-up files of one kind.

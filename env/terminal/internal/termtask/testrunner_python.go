@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/lazyregexp"
+	"focus/internal/text/lazyregexp"
 )
 
 var (

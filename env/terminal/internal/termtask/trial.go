@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 )
 

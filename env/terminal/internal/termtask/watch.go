@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"focus/env/internal/hacks"
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox"
+	"focus/internal/text/lazyregexp"
 )
 
 //go:embed focus_watch.py

@@ -3,7 +3,7 @@ package cgroup
 import (
 	"path/filepath"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 // events returns the name of the file that counts the kills for memory.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 // OOMs counts how often a group has run out of memory. It is safe for concurrent use.

@@ -18,10 +18,10 @@ import (
 	"syscall"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
 	"focus/internal/sandbox/internal/wire"
-	"focus/internal/secret"
 )
 
 //go:embed bridge.py focus_harbor_ending.py

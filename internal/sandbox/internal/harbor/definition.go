@@ -12,8 +12,8 @@ import (
 	"strings"
 	"sync"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/images"
+	"focus/internal/text/lazyregexp"
 )
 
 // DefaultImage is the image of tasks that name none, and the image of `reward: tests`.

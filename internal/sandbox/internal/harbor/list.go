@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/wire"
+	"focus/internal/text/lazyregexp"
 )
 
 // list describes files. Two sandboxes of one image can lie on different machines, where the times of its files differ.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/backoff"
-	"focus/internal/blame"
-	"focus/internal/lazyregexp"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/blame"
+	"focus/internal/text/lazyregexp"
 )
 
 // cause is what the text of a failure suggests. It decides how long focus tries, and never a reward.

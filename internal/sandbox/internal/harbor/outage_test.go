@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 // The texts are those of Harbor 0.26.0 and of the exceptions that it catches.

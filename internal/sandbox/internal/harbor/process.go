@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/initproc"
+	"focus/internal/text/lazyregexp"
 )
 
 // hundredth is the unit of time in commands.bash.

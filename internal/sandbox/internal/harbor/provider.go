@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"focus/internal/blame"
-	"focus/internal/notice"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox/internal/images"
 )
 

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/lazyregexp"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/wire"
+	"focus/internal/text/lazyregexp"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/blame"
-	"focus/internal/lazyregexp"
+	"focus/internal/fault/blame"
+	"focus/internal/text/lazyregexp"
 )
 
 // Builder is the name of a program that builds and holds images.

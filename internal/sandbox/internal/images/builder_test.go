@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
-	"focus/internal/slowtest"
+	"focus/internal/fault/blame"
+	"focus/internal/testkit/slowtest"
 )
 
 // The texts are those of buildah 1.28 in containers of podman.

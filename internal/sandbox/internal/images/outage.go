@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/backoff"
-	"focus/internal/blame"
-	"focus/internal/lazyregexp"
+	"focus/internal/fault/backoff"
+	"focus/internal/fault/blame"
+	"focus/internal/text/lazyregexp"
 )
 
 // unavailable says that a registry limits its rate, has failed or cannot be reached.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/blame"
+	"focus/internal/fault/blame"
 )
 
 func TestImagesWaitTogether(t *testing.T) {

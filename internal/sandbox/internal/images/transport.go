@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
-	"focus/internal/service"
+	"focus/internal/client/service"
 )
 
 // answerTimeout is how long a registry may take to begin an answer.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 // Capacity is what the job's container has, or else its machine.

@@ -3,7 +3,7 @@ package shortage
 import (
 	"time"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 const (

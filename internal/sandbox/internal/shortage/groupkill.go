@@ -1,6 +1,6 @@
 package shortage
 
-import "focus/internal/hostlimit"
+import "focus/internal/host/hostlimit"
 
 // MemoryOfOne is the bytes that a sandbox at work is expected to take.
 const MemoryOfOne = 256 << 20

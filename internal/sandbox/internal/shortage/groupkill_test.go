@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"focus/internal/fault/throttle"
 	"focus/internal/sandbox/internal/cgroup"
-	"focus/internal/throttle"
 )
 
 // pod returns the files of a container of 8 GiB that the kernel ends as a whole. more has pairs of a name and a text.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 // reservedIDs is the number of process ids that the kernel gives out only once.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/internal/hostlimit"
+	"focus/internal/host/hostlimit"
 )
 
 // Amount is how much of a resource a job has taken, and how much more it could take.

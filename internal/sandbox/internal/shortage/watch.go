@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"focus/internal/blame"
-	"focus/internal/hostlimit"
+	"focus/internal/fault/blame"
+	"focus/internal/host/hostlimit"
 	"focus/internal/sandbox/internal/cgroup"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"focus/internal/filediff"
+	"focus/internal/task/filediff"
 )
 
 // Diff returns what has changed since the last snapshot, with diffs. It writes nothing. It lists at most

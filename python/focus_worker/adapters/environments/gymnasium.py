@@ -100,7 +100,7 @@ class Gymnasium(WithTools):
         if tool is not None:
             return await self.use(call, state, tool)
         # The action is not checked against the Text space, because the default characters of that space have no blank.
-        # Blanks around a reply are removed, unless it is indented code. Tidy in internal/content has the same rule.
+        # Blanks around a reply are removed, unless it is indented code. Tidy in internal/turn/content has the same rule.
         keeps_blanks = self.text != "answer" or INDENTED.match(text)
         result = await call.run(state.step, text if keeps_blanks else text.strip())
         observation, reward, done, info = read_step(state.step, result)

@@ -37,6 +37,6 @@ func main() {
 	}
 }
 
-var moved = strings.NewReplacer("focus/cmd/internal/run/", "focus/internal/", "template.Written", "policy.Written")
+var moved = strings.NewReplacer("focus/cmd/internal/run/", "focus/internal/", "focus/cmd/internal/", "focus/internal/", "template.Written", "policy.Written")
 
 func show(of, member string, t reflect.Type) { fmt.Println(of+"."+member, moved.Replace(t.String())) }

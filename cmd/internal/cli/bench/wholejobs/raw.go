@@ -1,0 +1,67 @@
+package wholejobs
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"sync"
+
+	"focus/bench"
+	"focus/cmd/internal/cli/bench/harness"
+	"focus/policy/vllm" //nolint:staticcheck // the raw client gets the connections of this kind
+)
+
+// recordRequests plays a few tasks and returns the requests that focus sent.
+func (r *runner) recordRequests(ctx context.Context, w workload, server string) ([][]byte, error) {
+	target, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+	var mu sync.Mutex
+	var bodies [][]byte
+	forward := httputil.NewSingleHostReverseProxy(target)
+	forward.ErrorLog = log.New(io.Discard, "", 0) // focus reports what fails
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		body, err := io.ReadAll(req.Body)
+		if err == nil && req.URL.Path == "/v1/completions" {
+			mu.Lock()
+			bodies = append(bodies, body)
+			mu.Unlock()
+		}
+		req.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, req)
+	}))
+	w.tasks = min(w.tasks, max(2, 16/w.turns))
+	one, err := r.playFocus(ctx, w, proxy.URL)
+	proxy.Close()
+	if err != nil {
+		return nil, err
+	}
+	// Before its first turn, focus probes the server on the same route.
+	probes := len(bodies) - int(one.Turns)
+	if probes < 0 {
+		return nil, fmt.Errorf("only %d of %d turns went to /v1/completions, so the raw client cannot repeat them", len(bodies), one.Turns)
+	}
+	return bodies[probes:], nil
+}
+
+// playRaw sends as many requests as focus did, from this process.
+func playRaw(ctx context.Context, server string, bodies [][]byte, focusRun run) (run, error) {
+	client, err := bench.NewRaw(bench.RawConfig{URL: server, Bodies: bodies, Concurrency: min(focusRun.Rollouts, vllm.Defaults().Connections)})
+	if err != nil {
+		return run{}, err
+	}
+	defer client.Close()
+	c, err := bench.Compare(ctx, bench.Plan{Turns: max(1, int(focusRun.Turns)-1), Warmup: 1, Rounds: 1}, client)
+	if err != nil {
+		return run{}, err
+	}
+	turns := float64(focusRun.Turns)
+	return run{Usage: harness.Usage{CPU: turns * c.Series[0].CPU.Median / 1e6, Wall: turns / c.Series[0].Rate.Median}}, nil
+}

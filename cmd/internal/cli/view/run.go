@@ -1,0 +1,366 @@
+package view
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"focus/cmd/internal/job/rundir"
+	"focus/dataset"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
+	"focus/rollout"
+)
+
+// lookEvery is the shortest time between two looks at the files of a run. Two of them and the index of a new shard
+// fit into the two seconds after which a page shows it.
+const lookEvery = time.Second / 2
+
+// run is a run that is shown.
+type run struct {
+	dir string
+	// called is the name of the run on the pages.
+	called string
+	tok    func(sha256 string) Tokenizer
+
+	mu sync.Mutex
+	// looked is the time of the last look, and now what it found.
+	looked time.Time
+	now    *snapshot
+	// indexes has what was read of the pairs of now, by their ids.
+	indexes map[string]index
+	// indexing is closed when the goroutine that reads the index ends. It is nil if there is none.
+	indexing chan struct{}
+	closed   bool
+}
+
+// index is the index of a pair of shards, or what is wrong with the pair.
+type index struct {
+	part    *packed
+	damaged string
+}
+
+// namedPair has the id of its pair, because the ids of all pairs are needed after each one that is indexed.
+type namedPair struct {
+	dataset.Pair
+	id string
+}
+
+// snapshot is a run at one moment. It does not change.
+type snapshot struct {
+	*dataset.Run
+	rundir.File
+	// Parts are those with an index, in the order of the files. Pairs counts all.
+	Parts   []*packed
+	Pairs   int
+	Damaged []string
+	Running bool
+	// Last is the last line of metrics.jsonl. Measured is its time.
+	Last     rundir.Progress
+	Measured time.Time
+	// Training has no steps unless a trainer drives the run.
+	Training rundir.Training
+	// Evaluations are those that the trainer has asked for.
+	Evaluations []rundir.Evaluation
+	// Notices are the warnings of the run.
+	Notices []notice.Warning
+	// Trouble is set if the files that describe the run cannot be read.
+	Trouble string
+	// Broken says that the manifest is damaged.
+	Broken bool
+	// Called is the name of the run on the pages.
+	Called string
+	tok    Tokenizer
+	// pairs are those of the manifest.
+	pairs []namedPair
+	// history has the metrics over time, and facts what is counted in Parts. Both are computed once.
+	history func() ([]rundir.Progress, error)
+	facts   func() facts
+}
+
+// facts are the numbers of all rollouts of a snapshot.
+type facts struct {
+	sum  dataset.Summary
+	bars []bar
+	// median is the time that half of the rollouts do not exceed, in seconds.
+	median float64
+	// turns counts the turns of all rollouts.
+	turns int
+	// hacks counts the rollouts with a caught reward hack.
+	hacks int
+	// broken counts the rollouts with an error of the environment or a reward, and firstError describes the first.
+	broken     int
+	firstError string
+	// preambles has the beginning that the prompts of a source share.
+	preambles map[string]string
+}
+
+func factsOf(parts []*packed) facts {
+	f := facts{bars: bars(groupsOf(parts, dataset.Query{})), preambles: preamblesOf(parts)}
+	wholeParts := func(yield func(*dataset.Part, error) bool) {
+		for _, p := range parts {
+			if !yield(p.whole(), nil) {
+				return
+			}
+		}
+	}
+	f.sum, _ = dataset.SummarizeParts(wholeParts, dataset.Query{}, 1) // it has no errors of its own
+	times := make([]int64, 0, f.sum.Rollouts+f.sum.Probes)
+	for _, p := range parts {
+		for _, e := range p.entries() {
+			times = append(times, e.Micros)
+			if e.Probe {
+				continue
+			}
+			f.turns += int(e.Turns)
+			if e.Hacked {
+				f.hacks++
+			}
+			if e.Errors != "" && e.Stop != rollout.StopFailed {
+				f.broken++
+				f.firstError = cmp.Or(f.firstError, e.ErrorExcerpts()[0].Headline())
+			}
+		}
+	}
+	if slices.Sort(times); len(times) > 0 {
+		f.median = float64(times[len(times)/2]) / 1e6
+	}
+	return f
+}
+
+// look returns the run as it is now. It starts to read the index of new shards.
+func (r *run) look() *snapshot {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.now != nil && time.Since(r.looked) < lookEvery {
+		return r.now
+	}
+	r.looked = time.Now()
+	s := &snapshot{Running: rundir.Running(r.dir), Called: r.called}
+	s.history = sync.OnceValues(func() ([]rundir.Progress, error) { return rundir.ProgressOverTime(r.dir, 300) })
+	var err error
+	if s.Run, err = dataset.Read(r.dir); err != nil {
+		s.Run = &dataset.Run{Dir: r.dir}
+		s.Broken = !errors.Is(err, dataset.ErrNoRun)
+		if s.Broken || !s.Running {
+			s.Trouble = err.Error()
+		}
+	}
+	if s.File, err = rundir.Read(r.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.Trouble = fmt.Sprintf("run.json: %v", err)
+	}
+	s.Notices, err = rundir.ReadWarnings(r.dir, s.File)
+	if err != nil {
+		s.Trouble = err.Error()
+	}
+	s.Config, _ = secret.Redact(s.Config) // older runs have the secrets of their job
+	if s.RunID == "" {
+		s.RunID = s.Manifest.RunID
+	}
+	if s.Last, s.Measured, err = rundir.LastProgress(r.dir); err != nil {
+		s.Trouble = err.Error()
+	}
+	if r.now != nil {
+		s.Training = r.now.Training
+	}
+	if s.Training, err = rundir.ReadTraining(r.dir, s.Training); err != nil {
+		s.Trouble = err.Error()
+	}
+	s.Evaluations, err = rundir.ReadEvaluations(r.dir, s.Training)
+	if err != nil {
+		s.Trouble = err.Error()
+	}
+	if r.now != nil && r.now.Policy.TokenizerHash == s.Policy.TokenizerHash {
+		s.tok = r.now.tok
+	} else if r.tok != nil && s.Policy.TokenizerHash != "" {
+		s.tok = r.tok(s.Policy.TokenizerHash)
+	}
+	r.takePairs(s)
+	r.publish(s)
+	r.startIndexing()
+	return r.now
+}
+
+// A page waits at most patience for an index of at most soonBytes, so that a small run is whole at once.
+const (
+	patience  = 120 * time.Millisecond
+	soonBytes = 16 << 20
+)
+
+// ready is look, but it waits a moment for the index of a small run.
+func (r *run) ready() *snapshot {
+	now := r.look()
+	r.mu.Lock()
+	done, left := r.indexing, int64(0)
+	for _, p := range r.missing() {
+		left += p.Bytes()
+	}
+	r.mu.Unlock()
+	if done == nil || left > soonBytes {
+		return now
+	}
+	select {
+	case <-done:
+	case <-time.After(patience):
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.now
+}
+
+// takePairs gives s the pairs of its manifest. It forgets the indexes of other pairs, such as those of a run that was
+// replaced. The caller holds the lock.
+func (r *run) takePairs(s *snapshot) {
+	indexes := map[string]index{}
+	for _, p := range s.Manifest.Pairs() {
+		id := p.ID()
+		s.pairs = append(s.pairs, namedPair{p, id})
+		if read, ok := r.indexes[id]; ok {
+			indexes[id] = read
+		}
+	}
+	s.Pairs = len(s.pairs)
+	r.indexes = indexes
+}
+
+// publish makes s the current snapshot, with the pairs that are indexed. The caller holds the lock.
+func (r *run) publish(s *snapshot) {
+	s.Parts, s.Damaged = nil, nil
+	for _, p := range s.pairs {
+		read, ok := r.indexes[p.id]
+		if !ok {
+			continue
+		}
+		if read.part != nil {
+			s.Parts = append(s.Parts, read.part)
+		} else {
+			s.Damaged = append(s.Damaged, read.damaged)
+		}
+	}
+	if r.now != nil && r.now.facts != nil && slices.Equal(r.now.Parts, s.Parts) {
+		s.facts = r.now.facts
+	} else {
+		parts := s.Parts
+		s.facts = sync.OnceValue(func() facts { return factsOf(parts) })
+	}
+	r.now = s
+}
+
+// startIndexing starts a goroutine if there are pairs without an index. The caller holds the lock.
+func (r *run) startIndexing() {
+	if r.indexing != nil || r.closed || len(r.missing()) == 0 {
+		return
+	}
+	done := make(chan struct{})
+	r.indexing = done
+	go func() {
+		defer close(done)
+		for r.indexNext() {
+		}
+	}()
+}
+
+// missing returns the pairs without an index, the newest first.
+func (r *run) missing() []namedPair {
+	out := slices.DeleteFunc(slices.Clone(r.now.pairs), func(p namedPair) bool {
+		_, ok := r.indexes[p.id]
+		return ok
+	})
+	slices.Reverse(out)
+	return out
+}
+
+// indexNext reads the index of one pair. It returns false if there is no more to do.
+func (r *run) indexNext() bool {
+	r.mu.Lock()
+	todo, files := r.missing(), r.now.Run
+	if len(todo) == 0 || r.closed {
+		r.indexing = nil
+		r.mu.Unlock()
+		return false
+	}
+	r.mu.Unlock()
+	var read index
+	part, err := files.Index(todo[0].Pair)
+	if err != nil {
+		read.damaged = err.Error()
+	} else {
+		read.part = pack(part)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if errors.Is(err, dataset.ErrDeleted) {
+		r.looked = time.Time{} // the next page reads the manifest again
+	}
+	r.indexes[todo[0].id] = read
+	next := *r.now
+	r.publish(&next)
+	return true
+}
+
+// close waits until nothing reads the run any more.
+func (r *run) close() {
+	r.mu.Lock()
+	r.closed = true
+	done := r.indexing
+	r.mu.Unlock()
+	if done != nil {
+		<-done
+	}
+}
+
+// called returns a name for each folder: its last part, or more parts if several folders have the same one.
+// The name of the job would not do, because the runs that people compare are often of one job.
+func called(dirs []string) []string {
+	var paths []string
+	for _, dir := range dirs {
+		if abs, err := filepath.Abs(dir); err == nil {
+			dir = abs
+		}
+		paths = append(paths, filepath.ToSlash(dir))
+	}
+	different := len(slices.Compact(slices.Sorted(slices.Values(paths))))
+	for n := 1; ; n++ {
+		var out []string
+		for _, path := range paths {
+			parts := strings.Split(path, "/")
+			out = append(out, strings.Join(parts[max(0, len(parts)-n):], "/"))
+		}
+		if len(slices.Compact(slices.Sorted(slices.Values(out)))) == different {
+			return out
+		}
+	}
+}
+
+// Ready reports whether each pair is indexed or damaged.
+func (s *snapshot) Ready() bool { return len(s.Parts)+len(s.Damaged) == s.Pairs }
+
+// Indexed counts the rollouts of Parts. A page and the events must count alike, or the page would announce new ones.
+func (s *snapshot) Indexed() int {
+	n := 0
+	for _, p := range s.Parts {
+		n += len(p.ids)
+	}
+	return n
+}
+
+// Loading reports whether the run has ended and a part of it is not indexed yet. A reader expects the whole of such a
+// run, so its pages say that they are loading, and refresh themselves.
+func (s *snapshot) Loading() bool { return !s.Running && !s.Ready() }
+
+// Scripted reports whether the replies come from a script, and not from a model.
+func (s *snapshot) Scripted() bool { return s.Policy.Kind == "scripted" }
+
+// WhyUntrained explains the reason that a row gives for not being trained.
+func (s *snapshot) WhyUntrained(invalid string) string {
+	if invalid == dataset.InvalidInexact && s.Scripted() {
+		return "scripted replies"
+	}
+	return whyUntrained(invalid)
+}

@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"focus/cmd/internal/engine"
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job"
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
+)
+
+// workerLogLimit limits the logs of a worker.
+const workerLogLimit rundir.SizeLimit = 1 << 30
+
+// workerJob is a job that a worker has opened.
+type workerJob struct {
+	*job.Live
+	Engine engine.Config
+}
+
+// open opens the job on a worker. It refuses other code or another model than the owner's. before has the
+// counts of the run so far.
+func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, before tally.Tally) (*workerJob, error) {
+	p, err := a.plan(r, at)
+	if err != nil {
+		return nil, err
+	}
+	ctx = p.Hiding(ctx)
+	l, err := p.Open(ctx)
+	if err != nil && isOutage(err) {
+		return nil, outageAtOpen{err, p.Config.Run.OutageWait}
+	}
+	if err != nil {
+		return nil, err
+	}
+	// The log of replies keeps the header of the start, but the policy must be the one that the owner has now.
+	now := a.Part
+	now.Header.Model = cmp.Or(at.Adapter, a.Header.Model)
+	var c engine.Config
+	err = errors.Join(now.Same(l), a.hasVariables(ctx, l.Python()))
+	if err == nil {
+		c, err = a.Begin(ctx, l, at.Dir, workerLogLimit, before)
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return &workerJob{l, c}, nil
+}
+
+// Progress returns what the worker's groups do not count.
+func (a *workerJob) Progress() rundir.Progress {
+	p := rundir.Progress{InFlight: a.Engine.Count.InFlight.Load(), Replies: a.Engine.Log.Counts()}
+	a.AddServers(&p, a.Engine.OutageWait)
+	return p
+}
+
+// warn gives the warnings that the owner cannot find in the counts.
+func (a *workerJob) warn() {
+	a.Gather()
+	a.Plan.Warnings.Warn(notice.ServerGone, job.GoneWarning(a.Engine.OutageWait))
+}

@@ -1,0 +1,76 @@
+package tally
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"focus/internal/turn/scoring"
+	"focus/rollout"
+)
+
+// maxAgents keeps a program that makes new names in each rollout from filling the summary.
+const maxAgents = 64
+
+// AgentCount has the rewards of one agent of a program.
+type AgentCount struct {
+	Scored int     `json:"scored"`
+	Sum    float64 `json:"sum"`
+	// Unmatched counts the rollouts in which this name is [scoring.UnmatchedAgents].
+	Unmatched int `json:"unmatched,omitempty"`
+}
+
+func (t *Tally) agent(name string, c AgentCount) {
+	o, known := t.Agents[name]
+	if !known && len(t.Agents) >= maxAgents {
+		return
+	}
+	if t.Agents == nil {
+		t.Agents = map[string]AgentCount{}
+	}
+	t.Agents[name] = AgentCount{Scored: o.Scored + c.Scored, Sum: o.Sum + c.Sum, Unmatched: o.Unmatched + c.Unmatched}
+}
+
+// countAgents counts the rewards of the agents of a rollout. One that has only a common reward counts for each
+// of them, as it does in their advantages, if the program has several.
+func (t *Tally) countAgents(s rollout.State) {
+	names := s.AgentNames()
+	if !s.HasAgentScores() && len(names) < 2 {
+		return
+	}
+	for _, name := range names {
+		if reward, scored := s.ScoredAs(name).Reward(); scored {
+			t.agent(name, AgentCount{Scored: 1, Sum: reward})
+		}
+	}
+	var unmatched []string
+	for _, p := range s.Parts {
+		unmatched = append(unmatched, scoring.UnmatchedAgents(s, p.Agents)...)
+	}
+	if !s.Judged() && s.Settled != nil {
+		unmatched = scoring.UnmatchedAgents(s, s.Settled.Agents)
+	}
+	for _, name := range unmatched {
+		t.agent(name, AgentCount{Unmatched: 1})
+	}
+}
+
+// UnmatchedAgent warns of a score whose name no agent has had so far. It is empty if there is none.
+func (t Tally) UnmatchedAgent() string {
+	var unmatched, named []string
+	for _, name := range slices.Sorted(maps.Keys(t.Agents)) {
+		if t.Agents[name].Scored > 0 {
+			named = append(named, name)
+		} else {
+			unmatched = append(unmatched, name)
+		}
+	}
+	if unmatched == nil {
+		return ""
+	}
+	return fmt.Sprintf("a reward scores the agents %q, which have taken no turn so far. The program has %q, and those that `agents` does not list get the score of the rollout. "+
+		"An agent is named by its header X-Focus-Agent, or else by its model name", unmatched, named)
+}
+
+// MainAdvice says how to make the main conversation certain.
+const MainAdvice = "Name each agent with the header X-Focus-Agent or with its model name, and set player.main to the one that gives the answer. After a vote, let the reward read `output`"

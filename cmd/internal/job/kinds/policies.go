@@ -1,0 +1,46 @@
+package kinds
+
+import (
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job"
+	"focus/policy/openai"
+	"focus/policy/server"
+	"focus/policy/tinylm"
+	"focus/policy/vllm"
+)
+
+// registerPolicies adds the models that come with focus.
+func registerPolicies(r *job.Registry) {
+	job.RegisterPolicy(r, job.Kind{
+		Name: "tinylm", Doc: "the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite",
+		Faster:   tally.Change("the model runs in this process, so give", "policy.engine.workers", " more cores"),
+		Embedded: true, ModelIsPath: true,
+	}, tinylm.PolicyConfig{}, openTinylm)
+
+	job.RegisterPolicy(r, job.Kind{
+		Name: "server", Doc: "one or more replicas of vLLM, SGLang or llama-server",
+		Faster:  tally.Change("add replicas to", "policy.urls", ""),
+		Service: true,
+	}, server.Defaults(), openServer)
+
+	job.RegisterPolicy(r, job.Kind{
+		Name: "vllm", Doc: "one vLLM server; deprecated, use the kind server",
+		Faster:  tally.Change("add replicas with `policy.kind: server` and", "policy.urls", ""),
+		Service: true,
+	}, vllm.Defaults(), openVLLM)
+
+	job.RegisterPolicy(r, job.Kind{
+		Name: "openai", Doc: "any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on",
+		Faster: tally.Change("raise", "policy.connections", " if the API allows it"),
+	}, openai.Config{}, withoutDeps(openChat))
+
+	// A script cannot score tokens, so it is no kind of teacher.
+	job.Register(&r.Policies, job.Kind{
+		Name: "scripted", Doc: "replies from a list or a file, to try a job without a model; its rollouts cannot be trained on",
+	}, withoutDeps(openScripted))
+}
+
+// withoutDeps is for a kind that needs only its own keys.
+func withoutDeps[C, T any](build func(C) (T, error)) func(job.Deps, C) (T, error) {
+	return func(_ job.Deps, c C) (T, error) { return build(c) }
+}

@@ -1,0 +1,37 @@
+package job
+
+import (
+	"cmp"
+	"context"
+
+	"focus/agent"
+	"focus/cmd/internal/engine"
+	"focus/env"
+	"focus/internal/resume/replies"
+	"focus/rollout"
+)
+
+// loop adapts the built-in agent loop to the interface [engine.Player].
+type loop struct {
+	*agent.Agent
+	can      env.Abilities
+	maxSteps int
+}
+
+func newLoop(c agent.Config) (loop, error) {
+	a, err := agent.New(c)
+	return loop{a, c.Env.Abilities(), cmp.Or(c.MaxSteps, agent.DefaultMaxSteps)}, err
+}
+
+func (p loop) Abilities() engine.Abilities {
+	return engine.Abilities{
+		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.maxSteps,
+		Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next, Follow: p.Follow,
+	}
+}
+
+// FollowWithLog replays the solved conversation of a task as [agent.Agent.Follow] does, and uses the run's log of
+// replies for that.
+func (p loop) FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers, notes agent.Replies) (start, end rollout.State, err error) {
+	return p.WithLog(log).WithReplies(notes).Follow(ctx, task, log.Branch())
+}

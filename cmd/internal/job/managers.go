@@ -1,0 +1,187 @@
+package job
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"focus/cmd/internal/job/method"
+	contexts "focus/context"
+	"focus/env"
+	"focus/internal/config"
+	"focus/internal/fault/notice"
+	"focus/internal/turn/foldnotes"
+	"focus/rollout"
+	"focus/search"
+)
+
+// managerSections returns the job's section for each context manager. A job gets append_only if it has no manager, or if
+// its only manager has no kind.
+func managerSections(written []config.Section) []config.Section {
+	switch len(written) {
+	case 0:
+		return []config.Section{config.Section{}.Or("context", wholeContext)}
+	case 1:
+		return []config.Section{written[0].Or(written[0].Path(), wholeContext)}
+	}
+	return written
+}
+
+// ContextKinds names the context managers, with commas between them.
+func (c Config) ContextKinds() string {
+	kinds := make([]string, len(c.Context))
+	for i, s := range c.Context {
+		kinds[i] = cmp.Or(s.Kind, s.Text("path"))
+	}
+	return strings.Join(kinds, ", ")
+}
+
+// Compactors counts, for each source, the context managers that fold when a trigger fires, and returns the largest
+// count.
+func (ss Sources) Compactors() (most int) {
+	for _, s := range ss {
+		n := 0
+		for _, member := range contexts.Members(s.agent.Context) {
+			if contexts.Compacts(member.Manager) {
+				n++
+			}
+		}
+		most = max(most, n)
+	}
+	return most
+}
+
+// underContext puts the job key of the context manager in front of an error of that manager. With several managers, the
+// key is `context`.
+func (c Config) underContext(err error) error {
+	if len(c.Context) == 1 {
+		return c.Context[0].Under(err)
+	}
+	return fmt.Errorf("context: %w", err)
+}
+
+// buildManager builds the context managers of a source, and combines them into one manager.
+func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
+	managers := make([]contexts.Manager, len(p.Config.Context))
+	errs := make([]error, len(managers))
+	for i, s := range p.Config.Context {
+		managers[i], errs[i] = p.registry.Managers.Build(d, s)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	if len(managers) == 1 {
+		m := managers[0]
+		if _, isList := m.(*contexts.List); !isList {
+			m = contexts.Members(m)[0].Manager // this completes a built-in manager that was written as a struct literal
+		}
+		method.WarnOfOpenReplies(m)
+		p.warnOfUncalled(m)
+		return m, nil
+	}
+	list, err := contexts.Combine(managers...)
+	if err != nil {
+		return nil, p.Config.underContext(err)
+	}
+	method.WarnOfOpenReplies(list)
+	p.warnOfUncalled(list)
+	return list, nil
+}
+
+// branchPoints returns the rule that says at which nodes a tree may branch. The rule of the job or its search strategy
+// comes first, and then the rule of a user's context manager. Without either, a strategy that branches may do so at
+// every decision. A nil result leaves the rule to the agent.
+func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollout.BranchPoints, error) {
+	written, _ := config.LongForm(&p.registry.Strategies, p.Config.Search)["branch_points"].(string)
+	// Earlier releases ignored branch points that were set in Go, and their runs keep that. A job made of Go values is
+	// exempt: it is never resumed, and has earlier rules only because it reuses replies.
+	ignoresGo := p.Legacy().GoBranchPointsIgnored && !p.borrowedShapesRequests() && written == "" && s.Inner()
+	if s.BranchPoints != nil && !ignoresGo {
+		return s.BranchPoints, nil
+	}
+	inPython, err := method.BranchPointsOf(manager)
+	if err != nil {
+		return nil, p.Config.underContext(err)
+	}
+	points, chosen := contexts.BranchPointsOf(manager)
+	switch {
+	case ignoresGo:
+		return cmp.Or[rollout.BranchPoints](inPython, rollout.EveryDecision{}), nil
+	case chosen:
+		return points, nil
+	case written == "" && s.Inner():
+		return rollout.EveryDecision{}, nil
+	}
+	return nil, nil
+}
+
+// warnOfUncalled warns of each context manager in Go whose method Compact the agent would never call.
+func (p *Plan) warnOfUncalled(manager contexts.Manager) {
+	for _, member := range contexts.Members(manager) {
+		m := member.Manager
+		if advice := uncalledAdvice(m); advice != "" {
+			p.Warnings.WarnAbout(notice.MethodIgnored, fmt.Sprintf("%T", m), fmt.Sprintf("the context manager %T never compacts. %s", m, advice))
+		}
+		if cut, ok := m.(contexts.Segments); ok && cut == (contexts.Segments{}) {
+			p.Warnings.WarnAbout(notice.MethodIgnored, "Segments", "contexts.Segments has no Tokens, so it cuts a reply only at the agent's MaxTokens. Set Tokens")
+		}
+	}
+}
+
+// warnOfLostTexts warns if a fold of summarize stores texts in the environment's workspace, although the task has no
+// tool `recall` to read them.
+func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, tools []rollout.ToolSchema) {
+	_, canStore := ws.(env.Store)
+	if !canStore || foldnotes.CanRecall(tools) {
+		return
+	}
+	for _, member := range contexts.Members(manager) {
+		m, ok := contexts.As[*contexts.Summarize](method.BaseOf(member.Manager))
+		if ok && !m.Config().InPlace && m.Config().FoldWorkspace == nil {
+			p.Warnings.WarnAbout(notice.MethodIgnored, foldnotes.RecallTool, "a fold of summarize stores texts in the environment's workspace, but the task has no tool `recall`. "+
+				"Unless another tool reads them, add the context manager `workspace`")
+		}
+	}
+}
+
+// uncalledAdvice says what to change so that the agent calls the method Compact of a context manager. The result is
+// empty if the agent can call that method, or if the manager has none.
+func uncalledAdvice(m contexts.Manager) string {
+	if _, ok := contexts.CompactorOf(m); !ok {
+		if m != nil && reflect.PointerTo(reflect.TypeOf(m)).Implements(reflect.TypeFor[contexts.Compactor]()) {
+			return "Its methods have a pointer receiver, so pass a pointer"
+		}
+		if field := fieldThatCompacts(m); field != "" {
+			return fmt.Sprintf("Its field %s does, so embed that, or return it from a method Unwrap() contexts.Manager", field)
+		}
+		return ""
+	}
+	overflow, ok := contexts.As[contexts.OverflowCompactor](m)
+	if contexts.Compacts(m) || ok && overflow.CompactsOnOverflow() || method.IsManager(m) {
+		return ""
+	}
+	return "Set its Trigger, as contexts.NewKeepRecent does, or give it a method ShouldCompact"
+}
+
+// fieldThatCompacts returns the name of a field in which a context manager holds one that has the method Compact, or "".
+func fieldThatCompacts(m contexts.Manager) string {
+	v := reflect.Indirect(reflect.ValueOf(m))
+	if v.Kind() != reflect.Struct {
+		return ""
+	}
+	for field, value := range v.Fields() {
+		if value.Kind() == reflect.Interface {
+			value = value.Elem()
+		}
+		if !value.IsValid() {
+			continue
+		}
+		isList := value.Type() == reflect.TypeFor[*contexts.List]()
+		if !field.Anonymous && (isList || value.Type().Implements(reflect.TypeFor[contexts.Compactor]())) {
+			return field.Name
+		}
+	}
+	return ""
+}

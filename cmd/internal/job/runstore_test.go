@@ -1,0 +1,57 @@
+package job
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/job/rundir"
+	"focus/policy"
+)
+
+func TestAStoreRefusesChangedCodeAndWarnsOfChangedVariables(t *testing.T) {
+	st := runStore{plan: parsed(t)}
+	old := rundir.File{Code: map[string]string{"score.py": "a", "score (variables)": "b"}}
+	require.NoError(t, st.sameCode("run", old, old.Code))
+	require.ErrorIs(t, st.sameCode("run", old, map[string]string{"score.py": "changed"}), ErrOtherCode)
+	require.Empty(t, st.plan.Warnings.Texts())
+
+	changed := map[string]string{"score (variables)": "changed"}
+	require.NoError(t, st.sameCode("run", old, changed))
+	require.Len(t, st.plan.Warnings.Texts(), 1)
+	st.plan.fixedVariables = true
+	require.ErrorIs(t, st.sameCode("run", old, changed), ErrOtherCode)
+}
+
+func TestAStoreContinuesATrainingOnlyWithItsTokenizer(t *testing.T) {
+	st := runStore{model: &OpenModel{}}
+	st.model.Can.Description = policy.Description{Model: "step-9", TokenizerHash: "same"}
+	old := rundir.File{Policy: policy.Description{Model: "base", TokenizerHash: "other"}}
+	dir := t.TempDir()
+	log := filepath.Join(dir, rundir.RepliesName)
+	require.NoError(t, os.Mkdir(log, 0o700))
+	require.ErrorContains(t, st.continuesDriven(dir, old), "another tokenizer")
+	require.DirExists(t, log)
+
+	old.Policy.TokenizerHash = "same"
+	require.NoError(t, st.continuesDriven(dir, old))
+	require.NoDirExists(t, log, "earlier weights have sampled these replies")
+	require.Equal(t, "base", st.model.Can.Description.Model)
+}
+
+func TestAStoreTakesNoRepliesFromARunWithOtherRules(t *testing.T) {
+	runs := t.TempDir()
+	old, err := rundir.Lock(filepath.Join(runs, "old"))
+	require.NoError(t, err)
+	require.NoError(t, rundir.File{Rules: rundir.Rules - 1, Config: []byte("{}")}.Write(nil, filepath.Join(runs, "old")))
+	require.NoError(t, old.Close())
+
+	st := runStore{plan: parsed(t), model: scriptedModel()}
+	require.NoError(t, st.plan.StartOverAfter(filepath.Join(runs, "old")))
+	st.choosePredecessors(filepath.Join(runs, "new"), nil)
+	require.Empty(t, st.predecessors)
+	require.Len(t, st.plan.Warnings.Texts(), 1)
+	require.Contains(t, st.plan.Warnings.Texts()[0], "that run has the rules of another release")
+}

@@ -1,0 +1,40 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/internal/fault/notice"
+	"focus/rollout"
+)
+
+// warn warns if rollouts were too long for the context length of a source's teacher, or if that teacher's weights have
+// changed during the run.
+func (ts *teachers) warn(s *Source) {
+	t, section := s.Teacher, s.Plan.Config.Teacher
+	if t == nil {
+		return
+	}
+	self := section.Kind == selfKind
+	advice := "give the teacher a larger one, or lower policy.max_window"
+	if self {
+		advice = "it is the policy's, so lower the limits in `agent` until a rollout leaves room for the hint"
+	}
+	if t.LeftOut() {
+		ts.plan.Warnings.WarnEach(notice.TeacherWindow, fmt.Sprintf("rollouts that do not fit into the teacher's window of %d tokens are not trained: %s", t.Window, advice))
+	}
+	if first := ts.described[section.Path()].Version; !self && t.Version() != first {
+		ts.plan.Warnings.WarnEach(notice.TeacherWeights, fmt.Sprintf("%s no longer has the weights %s. The training sequences do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
+	}
+}
+
+// temperatureWarning returns a warning if `credit: distill` would compare the teacher's logprobs at temperature 1 with
+// the policy's at another temperature. Otherwise the result is empty.
+func (ts *teachers) temperatureWarning() string {
+	c := ts.plan.Config
+	raw := ts.student.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask)
+	if temperature := c.Sampling.params().Temperature; ts.distill.Weight != 0 && temperature != 1 && !raw {
+		return fmt.Sprintf("`credit: distill` compares the teacher's logprobs at temperature 1 with the policy's at %v, so even a teacher with the same weights would change the policy. Set sampling.temperature to 1", temperature)
+	}
+	return ""
+}

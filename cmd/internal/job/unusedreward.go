@@ -1,0 +1,68 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/engine/tally"
+	"focus/internal/fault/notice"
+	"focus/internal/sandbox"
+	"focus/rollout"
+)
+
+// dropsEnvReward reports whether the source has rewards that count, and none of them reads the reward that the
+// environment or the agent program gives.
+func (s *Source) dropsEnvReward() bool {
+	// If a reward looks for the model's answer, a number that an agent program returns is that answer, and not a
+	// reward.
+	returnsAnswer := s.Plan.hasProgram() && !s.needs.Terminal
+	reads := func(r Reward) bool { return r.ReadsEnv || returnsAnswer && r.FindsAnswer }
+	return s.Judged() && !slices.ContainsFunc(s.Rewards, reads)
+}
+
+// envScores reports whether it is known before any rollout that the environment gives a task a reward. A game, a
+// server or a program may always return 0.
+func (s *Source) envScores(task rollout.Task) bool {
+	can := s.Env.Abilities()
+	if opener, ok := can.Terminal.(*sandbox.TaskOpener); ok {
+		return opener.Scored(task)
+	}
+	if can.Unscored || can.Moves && !can.OneMove || KindOf(&s.Plan.registry.Envs, s.Plan.Config.Env).Service {
+		return false
+	}
+	return s.inPython() || can.Task != nil
+}
+
+// foreseeUnusedReward warns, before a task is played, if the environment is known to give that task a reward which the
+// job's key `reward` replaces.
+func (s *Source) foreseeUnusedReward(task rollout.Task) {
+	if s.DropsEnvReward && s.envScores(task) {
+		s.warnOfUnusedReward()
+	}
+}
+
+// warnOfUnusedRewards warns of each source in which the job's key `reward` has replaced a reward of the environment
+// that was not 0.
+func (ss Sources) warnOfUnusedRewards(all *tally.Tally) {
+	for _, s := range ss {
+		counts := all
+		if s.Plan.Source != "" {
+			counts = all.Sources[s.Plan.Source]
+		}
+		if counts != nil && counts.UnusedEnvReward.NotZero > 0 {
+			s.warnOfUnusedReward()
+		}
+	}
+}
+
+func (s *Source) warnOfUnusedReward() {
+	what := "the reward of the environment"
+	if s.Plan.hasProgram() && !s.needs.Terminal {
+		what = "the number that the program returns"
+	}
+	if s.Plan.Source != "" {
+		what += " in " + s.Plan.Source
+	}
+	s.Plan.Warnings.WarnAbout(notice.EnvRewardUnused, s.Plan.Source, fmt.Sprintf("%s does not count, because `reward` replaces it. "+
+		"To add both, write `reward: [env, …]`. If it should not count, set warnings.env-reward-unused to ignore", what))
+}

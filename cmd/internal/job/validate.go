@@ -1,0 +1,122 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"focus/internal/turn/repetition"
+)
+
+// These are the largest values of run.concurrency and of the number of tasks. A larger value is taken for a typing
+// error.
+const (
+	maxConcurrency = 200_000
+	maxTasks       = 50_000_000
+)
+
+// Validate reports every value that is not allowed, with its key.
+func (c Config) Validate() error {
+	var errs []error
+	if !c.Env.Given() {
+		errs = append(errs, errors.New("env: is missing: name an environment, for example `env: {kind: calculator}`, or a reward for single replies, for example `reward: score.py`"))
+	}
+	if !c.Policy.Given() {
+		errs = append(errs, errors.New("policy: is missing: name a model, for example `policy: {kind: tinylm}`"))
+	}
+	if c.Name != "" && !filepath.IsLocal(c.Name) {
+		errs = append(errs, fmt.Errorf("name: %s leads out of the folder runs: use a plain name, and choose the output folder with output.dir", c.Name))
+	}
+	errs = append(errs, c.checkNotNegative(), c.Sandbox.check(), c.Tasks.Start.Check(), c.Outages.Validate())
+	if err := c.Output.LargeColumns.Validate(); err != nil {
+		errs = append(errs, fmt.Errorf("output.%w", err))
+	}
+	if err := c.Output.Compression.Validate(); err != nil {
+		errs = append(errs, fmt.Errorf("output.%v", err))
+	}
+	errs = append(errs, c.checkNotTooLarge(), c.Run.checkMonitoring())
+	if c.Run.Drain < 0 {
+		errs = append(errs, fmt.Errorf("run.drain: %s is less than 0; to stop at once, use 1ms", c.Run.Drain))
+	}
+	if c.Agent.GenerateTimeout < 0 {
+		errs = append(errs, fmt.Errorf("agent.generate_timeout: %s is less than 0", c.Agent.GenerateTimeout))
+	}
+	if slices.Contains(c.Agent.Stop, "") {
+		errs = append(errs, errors.New("agent.stop: a stop string is empty; remove it"))
+	}
+	if n := c.Agent.MaxRepeatedTokens; n != 0 && n < repetition.Least {
+		errs = append(errs, fmt.Errorf("agent.max_repeated_tokens: %d is less than %d. It counts tokens, not repetitions: try %d", n, repetition.Least, repetition.Advised))
+	}
+	errs = append(errs, c.Sampling.check())
+	return errors.Join(errs...)
+}
+
+// intKey is a key of a job whose value is a whole number.
+type intKey struct {
+	key   string
+	value int
+}
+
+func (c Config) checkNotNegative() error {
+	tasks := []intKey{
+		{"tasks.count", c.Tasks.Count},
+		{"tasks.offset", c.Tasks.Offset},
+		{"tasks.epochs", c.Tasks.Epochs},
+		{"tasks.max_rest", c.Tasks.MaxRest},
+		{"tasks.max_prompt_tokens", c.Tasks.MaxPromptTokens},
+	}
+	runAndOutput := []intKey{
+		{"run.concurrency", c.Run.Concurrency},
+		{"output.batch_rows", c.Output.BatchRows},
+		{"output.batch_mib", c.Output.BatchMiB},
+		{"output.shard_mib", c.Output.ShardMiB},
+		{"output.max_mib", c.Output.MaxMiB},
+	}
+	var errs []error
+	for _, n := range slices.Concat(tasks, c.Agent.nonNegativeKeys(), runAndOutput) {
+		if n.value < 0 {
+			errs = append(errs, fmt.Errorf("%s: %d is less than 0", n.key, n.value))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (c Config) checkNotTooLarge() error {
+	var errs []error
+	if c.Run.Concurrency > maxConcurrency {
+		errs = append(errs, fmt.Errorf("run.concurrency: %d is more than %d", c.Run.Concurrency, maxConcurrency))
+	}
+	if c.Tasks.Epochs > maxTasks {
+		errs = append(errs, fmt.Errorf("tasks.epochs: %d is more than %d", c.Tasks.Epochs, maxTasks))
+	}
+	if c.Tasks.MaxRest > maxTasks {
+		errs = append(errs, fmt.Errorf("tasks.max_rest: %d is more than %d", c.Tasks.MaxRest, maxTasks))
+	}
+	if c.Tasks.Count > maxTasks {
+		errs = append(errs, fmt.Errorf("tasks.count: %d is more than %d: split the job", c.Tasks.Count, maxTasks))
+	}
+	return errors.Join(errs...)
+}
+
+// check reports the sampling parameters that are out of range. The comparisons are negated so that they refuse NaN too.
+func (s Sampling) check() error {
+	var errs []error
+	p := s.params()
+	if !(p.Temperature >= 0 && p.Temperature <= 2) {
+		errs = append(errs, fmt.Errorf("sampling.temperature: %v must be from 0 to 2", p.Temperature))
+	}
+	if p.Temperature > 0 && p.Temperature < 0.01 {
+		errs = append(errs, fmt.Errorf("sampling.temperature: vLLM would use 0.01 instead of %v: use 0, or at least 0.01", p.Temperature))
+	}
+	if !(p.TopP > 0 && p.TopP <= 1) {
+		errs = append(errs, fmt.Errorf("sampling.top_p: %v must be above 0 and at most 1", p.TopP))
+	}
+	if s.TopK < 0 {
+		errs = append(errs, fmt.Errorf("sampling.top_k: %d is less than 0; to keep all tokens, write 0", s.TopK))
+	}
+	if !(p.MinP >= 0 && p.MinP <= 1) {
+		errs = append(errs, fmt.Errorf("sampling.min_p: %v must be from 0 to 1", p.MinP))
+	}
+	return errors.Join(errs...)
+}

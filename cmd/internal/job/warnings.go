@@ -1,0 +1,268 @@
+package job
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job/rundir"
+	"focus/dataset/taskfile"
+	"focus/env"
+	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
+	"focus/policy"
+	"focus/rollout"
+	"focus/search"
+)
+
+const (
+	// enoughEnds is the number of rollouts that must have ended before a running job gives a warning that rests on
+	// their counts. At the end of the job, any number is enough.
+	enoughEnds = 20
+	// The run warns if more than one in unscoredShare of the rollouts that have ended has no reward.
+	unscoredShare = 10
+)
+
+// firstError appends the first error of some kind to the text of a warning. The result is empty if there was no such
+// error.
+func firstError(warning, first string) string {
+	if first == "" {
+		return ""
+	}
+	return warning + ". The first error: " + first
+}
+
+// unscoredWarning returns a warning if many rollouts have ended without a reward. Otherwise the result is empty.
+func (r *running) unscoredWarning(p rundir.Progress) string {
+	missing := p.WithoutScore() - p.RewardBroke // rollouts whose reward broke have a warning of their own
+	ended := p.WithScore() + missing
+	// With a teacher, a job learns without rewards. If such a job has no rewards at all, that is on purpose.
+	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && p.Scored == 0 {
+		return ""
+	}
+	tooEarly := ended < enoughEnds && p.InFlight > 0
+	if missing*unscoredShare <= ended || tooEarly {
+		return ""
+	}
+	var why []string
+	for _, stop := range slices.Sorted(maps.Keys(p.Unscored)) {
+		why = append(why, fmt.Sprintf("%s %d", stop, p.Unscored[stop]))
+	}
+	advice := "Let the environment give a reward for such an end, or change the limit that causes it"
+	for _, name := range slices.Sorted(maps.Keys(p.Rewards)) {
+		if n := p.Rewards[name].Skipped; n >= missing {
+			advice = fmt.Sprintf("The reward %s has returned None %d times: return 0 for a wrong answer", name, n)
+		}
+	}
+	if 2*(p.Unscored[rollout.StopFoldFailed]+p.Unscored[rollout.StopFoldStuck]) > missing {
+		advice = "Most of them ended at a fold, so fix that first"
+	}
+	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help training`",
+		missing, ended, strings.Join(why, ", "), advice)
+}
+
+// warnOfJob gives the warnings that follow from the job's settings alone, before the run starts. Most of them concern
+// training.
+func (l *Live) warnOfJob() {
+	channel := l.Plan.Warnings
+	if s := l.Algorithm.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
+		channel.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
+	}
+	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
+		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Remove these keys, or set arrays: [sampling_mask] if your server has them; see `focus help training`", sp.TopP, sp.TopK, sp.MinP))
+	}
+	channel.Warn(notice.MixShares, l.Schedule.unreachedTasksWarning())
+	channel.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
+	channel.WarnAbout(notice.KeyUnused, "response_template", l.Sources.unusedResponseTemplate(l.Model.Can))
+	channel.WarnAbout(notice.KeyUnused, "value", l.advisor.unusedValues())
+	channel.WarnAbout(notice.KeyUnused, "gamma", l.advisor.unusedGamma(tally.Shapes{}))
+	channel.Warn(notice.GradientBiased, l.advisor.firstBiasWarning())
+	channel.Warn(notice.TeacherTemperature, l.teachers.temperatureWarning())
+	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
+		channel.Warn(notice.SecretMasked, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
+	}
+	channel.Warn(notice.NoAdvantage, l.advisor.noAdvantageWarning())
+}
+
+// warn gives the warnings that follow from the counts of the run so far.
+func (r *running) warn(p rundir.Progress) {
+	channel := r.live.Plan.Warnings
+	r.live.Gather()
+	channel.Warn(notice.FoldBad, r.live.Sources.badFoldWarning(p))
+	if lost := p.Notes.LostTask; lost > 0 {
+		channel.Warn(notice.TaskLost, fmt.Sprintf("in %d rollouts, a context manager has removed the task, so the model went on without it. Begin the new messages with `c.seed`, or `Compaction.Seed` in Go", lost))
+	}
+	r.constantRewards.Warn(channel)
+	r.live.Sources.warnOfUnusedRewards(&p.Tally)
+	channel.Warn(notice.ServerGone, GoneWarning(r.outageWait))
+	if r.Evaluates {
+		r.warnOfLimits(p)
+		return
+	}
+	channel.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
+	channel.Warn(notice.RequestRefused, firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal))
+	channel.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help tasks`", p.First.Broken))
+	channel.WarnAbout(notice.RewardBroke, "weight 0", firstError("a reward of weight 0 broke, which changes no other reward", p.First.Uncounted))
+	channel.Warn(notice.EnvBroke, firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken))
+	channel.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
+	channel.WarnAbout(notice.ServerUnused, "down", replicaWarning(p))
+	channel.Warn(notice.TaskSkipped, r.skipWarning())
+	r.warnOfLimits(p)
+	channel.Warn(notice.CallsUnread, r.unreadWarning(p))
+	channel.Warn(notice.NoReward, r.unscoredWarning(p))
+	channel.Warn(notice.TimeLimit, timeLimitWarning(p))
+	channel.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
+	r.live.advisor.warnOfUnbranched(p, enoughEnds)
+	r.live.advisor.warnOfShapes(p, enoughEnds)
+	channel.Warn(notice.GradientBiased, r.live.advisor.biasWarning(p.Risks))
+	channel.Warn(notice.PenaltyMagnified, r.live.advisor.magnifiedWarning(&p.Tally))
+	channel.Warn(notice.FoldCut, foldWarning(p))
+	if p.Finished >= enoughEnds || p.InFlight == 0 {
+		channel.Warn(notice.RowsRepeat, p.RowTokens.Warning())
+	}
+	channel.Warn(notice.PictureToken, pictureTokenWarning(p))
+	channel.WarnAbout(notice.MistakeUnknown, "no rewind", noRewindWarning(p))
+	channel.WarnAbout(notice.ProgramAgents, "unmatched", p.UnmatchedAgent())
+	channel.WarnAbout(notice.MistakeUnknown, "no branch", firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch))
+	channel.WarnAbout(notice.MistakeUnknown, "no credit", firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake))
+	channel.WarnAbout(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
+}
+
+// unreadWarning returns a warning with advice if the parser cannot read many of the model's tool calls. Otherwise the
+// result is empty.
+func (r *running) unreadWarning(p rundir.Progress) string {
+	if !p.PoorlyRead() {
+		return ""
+	}
+	if p.MostlyMalformed() {
+		return fmt.Sprintf("the model has written a malformed tool call in %d of %d replies with a call. No other parser reads them either. "+
+			"Show a call in the prompt, or allow the mistake with `parser.accept`; `focus parse` names it%s", p.Malformed, p.Calls, exampleSentence("One such reply: ", p.First.Malformed))
+	}
+	ours, other := "", "the dialect of the model"
+	if name := r.live.Parser; name != "" {
+		ours = " by the parser " + name
+	}
+	if name := p.First.Dialect; name != "" {
+		other += ", perhaps " + name
+	}
+	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits%s",
+		p.Unread, p.Calls, ours, other, exampleSentence("One such reply: ", p.First.Unread))
+}
+
+// exampleSentence returns a sentence with an example, for the end of a warning. The result is empty if there is no
+// example, as in a resumed run, which has the counts of its earlier groups but not their texts.
+func exampleSentence(introduction, text string) string {
+	if text == "" {
+		return ""
+	}
+	return ". " + introduction + text
+}
+
+// GoneWarning says which server the job waits for. It is empty if it does not wait.
+func GoneWarning(outageWait *blame.OutageWait) string {
+	n, longest := outageWait.Waiting()
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a server is gone or overloaded; the job waits for it up to %s (run.outage_wait): %v", outageWait.Limit, longest.Err)
+}
+
+// skipWarning names the first task that was left out. It is empty if none was.
+func (r *running) skipWarning() string {
+	n, first := r.files.Skipped.Count()
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("rows are skipped; %s lists them. The first: %s", filepath.Join(r.Out, rundir.SkippedName), first)
+}
+
+// Gather copies into the job's channel the warnings that the policy, the datasets and the environments have collected
+// in lists of their own, and gives the warnings about teachers. It also works if the job is only partly open.
+func (l *Live) Gather() {
+	channel := l.Plan.Warnings
+	// The policy's warnings with codes are added before its plain texts. So a text is added only if no warning with a
+	// code has it.
+	channel.Add(l.Model.Can.Notices...)
+	channel.WarnEach(notice.PolicyOwn, l.Model.Can.Warnings...)
+	for _, s := range l.Sources {
+		if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
+			gatherFromTasks(set, channel)
+		}
+		if s.Env != nil {
+			gatherFrom(s.Env.Abilities(), channel)
+		}
+		l.teachers.warn(s)
+	}
+}
+
+// gatherFromTasks copies the warnings of a dataset into a channel.
+func gatherFromTasks(set *taskfile.Set, channel *notice.Channel) {
+	channel.WarnEach(notice.TaskGuess, set.Notes()...)
+	channel.WarnEach(notice.TaskInfinity, set.Infinities()...)
+}
+
+// gatherFrom copies the warnings of an environment into a channel.
+func gatherFrom(can env.Abilities, channel *notice.Channel) {
+	// The plain texts are read before the warnings with codes. So a warning that arrives between the two reads is added
+	// with its code.
+	var texts []string
+	if can.Warnings != nil {
+		texts = can.Warnings()
+	}
+	if can.Notices != nil {
+		channel.Add(can.Notices()...)
+	}
+	channel.WarnEach(notice.EnvOwn, texts...)
+}
+
+// pictureTokenWarning returns a warning if the model has sampled a token that only an image may have. Otherwise the
+// result is empty.
+func pictureTokenWarning(p rundir.Progress) string {
+	n := p.Stops[rollout.StopPictureToken]
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, p.Finished)
+}
+
+// timeLimitWarning returns a warning if a tool or a rollout has reached its time limit. That counts as a mistake of the
+// model, but focus cannot always tell a slow call from an overloaded machine. Otherwise the result is empty.
+func timeLimitWarning(p rundir.Progress) string {
+	if p.Visible[env.CauseToolTimeout] == 0 && p.Stops[rollout.StopTimeLimit] == 0 {
+		return ""
+	}
+	if p.Visible[env.CauseToolTimeout] == 0 && tally.CountRows.In(p.Gateway) > 0 {
+		return "a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow or overloaded, " +
+			"raise player.timeout or lower run.concurrency; see `focus help programs`"
+	}
+	return "a tool reached its time limit, which counts as a mistake of the model. If the tool is only slow or overloaded, " +
+		"raise env.limits.call_time, env.limits.episode_time or python.limit, or lower run.concurrency; see `focus help operation`"
+}
+
+// replicaWarning names the first server of the policy that gets no more requests because it has failed, while other
+// servers work. Otherwise the result is empty.
+func replicaWarning(p rundir.Progress) string {
+	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerDown && s.Ejections > 0 })
+	if down < 0 || !slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerUp }) {
+		return ""
+	}
+	return fmt.Sprintf("the job goes on without server %s until it works: %s", p.Servers[down].URL, p.Servers[down].Reason)
+}
+
+// staleWarning names the first server of the policy that has come back with older weights, if no server works.
+// Otherwise the result is empty.
+func staleWarning(p rundir.Progress) string {
+	if slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerUp }) {
+		return ""
+	}
+	for _, s := range p.Servers {
+		if s.State == policy.ServerStale && s.Ejections > 0 {
+			return fmt.Sprintf("server %s is back, but gets no work: it %s", s.URL, s.Reason)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,93 @@
+package job
+
+import (
+	"context"
+
+	"github.com/tidwall/gjson"
+
+	"focus/cmd/internal/engine"
+	"focus/cmd/internal/job/rundir"
+	"focus/env/python"
+	"focus/internal/sandbox"
+	"focus/rollout"
+)
+
+// Workers play the tasks of a job in this process or on other machines.
+type Workers interface {
+	// Open is called when the folder of the run is locked. It may replace the job's policy with a wrapper.
+	Open(ctx context.Context, l *Live, dir string) error
+	// Play plays the tasks of the run as [engine.Run] does. A group that comes from another machine has no search tree.
+	Play(context.Context, Shared) error
+	// CheckRows lets a worker call [Sources.Scorable] with tasks of one source. It waits for one that has joined.
+	CheckRows(context.Context, []rollout.Task) error
+	// Progress adds the workers and their counts to a progress report.
+	Progress(*rundir.Progress)
+	// Close is called when the files of the run are closed. If the run is complete, the workers end too.
+	Close(complete bool) error
+}
+
+// Shared has what [Workers] need to play a run that has begun: the configuration of the engine, its tasks, and where
+// its groups go.
+type Shared struct {
+	engine.Config
+	Feed engine.Feed
+	Sink engine.Sink
+	// Dir is the folder of the run. Trees returns the ids of the trees that are written there.
+	Dir   string
+	Trees func() map[rollout.TreeID]bool
+	// Check makes the checks of the first rows that only a worker can make. It must be called before the first task is
+	// played.
+	Check func(context.Context) error
+}
+
+func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
+	s = recyclingSink{s}
+	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
+}
+
+// thisProcess plays the tasks without other machines.
+type thisProcess struct{}
+
+func (thisProcess) Open(context.Context, *Live, string) error { return nil }
+func (thisProcess) Progress(*rundir.Progress)                 {}
+func (thisProcess) Close(bool) error                          { return nil }
+func (thisProcess) CheckRows(context.Context, []rollout.Task) error {
+	return sandbox.ErrElsewhere // on one machine, no check is left to a worker
+}
+
+func (thisProcess) Play(ctx context.Context, s Shared) error {
+	return engine.Run(ctx, s.Config, s.Feed, s.Sink)
+}
+
+// TeacherModels returns the folder that each teacher has opened, by the path of the teacher's section in the job.
+func (l *Live) TeacherModels() map[string]Model { return l.teachers.files }
+
+// Python returns the host of the user's Python code.
+func (l *Live) Python() *python.Host { return l.python }
+
+// First returns the first task of the source that can be played.
+func (s *Source) First() rollout.Task { return s.first }
+
+// File returns the name of the job file.
+func (p *Plan) File() string { return p.file }
+
+// Written returns the job as the user has it now, as JSON with masked secrets.
+func (p *Plan) Written() []byte { return p.written }
+
+// SecretKeys returns the keys of the job whose values look like secrets, and are masked in the files of the run.
+func (p *Plan) SecretKeys() []string { return p.secrets.Keys }
+
+// PolicyKey returns the value of a key in the job's section `policy`, or the default of that key.
+func (p *Plan) PolicyKey(key string) gjson.Result {
+	keys, _ := p.registry.Policies.JSON(p.Config.Policy) // the keys were checked when the job was parsed
+	return gjson.GetBytes(keys, key)
+}
+
+// recyclingSink writes a group, and then frees the memory of its training sequences for reuse. The wrapped Sink must
+// not keep them.
+type recyclingSink struct{ engine.Sink }
+
+func (s recyclingSink) Write(g engine.Group) error {
+	defer g.Rows.Recycle()
+	return s.Sink.Write(g)
+}

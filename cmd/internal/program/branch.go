@@ -1,0 +1,140 @@
+package program
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"focus/agent"
+	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/program/gateway"
+	"focus/rollout"
+)
+
+// branchRecord is what the branches of a rollout need to replay it. The run's log keeps it, and it never changes.
+type branchRecord struct {
+	// Play is a random id of this run of the program. Another run of the same rollout can leave other files.
+	Play    string
+	Gateway *gateway.Record
+	Notes   []fileRecord
+	Git     gitDates `json:",omitzero"`
+}
+
+// branchPoint is a place in a rollout at which a branch can start. A checkpoint keeps it in State.Env.
+type branchPoint struct {
+	*branchRecord
+	// turns has the turns of the checkpoint, and then the turn that a branch samples again.
+	turns []*rollout.Turn
+}
+
+// branchPointOf returns the branch point of an expansion, or nil at the root.
+func branchPointOf(x agent.Expansion) *branchPoint {
+	if x.From == nil {
+		return nil
+	}
+	from, _ := x.From.Env.(*branchPoint)
+	return from
+}
+
+// past returns what the gateway replays for a branch from this point. It is empty if p is nil.
+func (p *branchPoint) past() gateway.Past {
+	if p == nil {
+		return gateway.Past{}
+	}
+	return gateway.Past{Turns: p.turns, Record: p.Gateway}
+}
+
+// parentState returns the hashes of the parent's files at the branch point, and the time that its program had spent by
+// then.
+func (p *branchPoint) parentState() (files map[string]string, spent time.Duration) {
+	files = map[string]string{}
+	for _, n := range p.Notes {
+		// Each record has only what has changed since the one before.
+		maps.Copy(files, n.Files)
+		spent = n.Time
+		if n.Reply == p.Gateway.Turns[len(p.turns)-1].ID {
+			break
+		}
+	}
+	return files, spent
+}
+
+// lineageOf returns the place of an expansion in its tree. A logged rollout is used only if it has the same place.
+// notes is the record that is logged with the rollout, or read from the log.
+func lineageOf(x agent.Expansion, notes *branchRecord) lineage {
+	l := lineage{Notes: notes}
+	if from := branchPointOf(x); from != nil {
+		l.From = *x.From
+		l.After = fmt.Sprint(from.Play, " ", len(from.turns))
+	}
+	// A rollout that was logged without branch points cannot stand for one that needs them.
+	if x.Keep {
+		l.After += " with branch points"
+	}
+	return l
+}
+
+// droppedBranch returns the final state of a branch that has not reproduced its parent. It has no score.
+func droppedBranch(from rollout.State, m *gateway.Mismatch) rollout.State {
+	from.Env = nil
+	from.Counts = map[string]int{string(tally.GroupDropped.Of(m.Reason)): 1}
+	return from.Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.NotReproduced + m.Reason, Detail: m.Detail})
+}
+
+// checkpoints returns a checkpoint for each branch point of a rollout, and then one for its end. All of them share
+// their first turns with x.From.
+func (p *Player) checkpoints(x agent.Expansion, end rollout.State, r *branchRecord) (path []agent.Checkpoint) {
+	s := rollout.State{}
+	turns := slices.Collect(end.Turns())
+	if x.From != nil {
+		s = *x.From
+	}
+	s.Task = x.Task
+	s.Branch = x.Branch
+	s.Seed = end.Seed
+	for i := s.Len(); i < len(turns); i++ {
+		if t := turns[i]; r.Gateway != nil && r.Gateway.Turns[i].Point {
+			s.Env = &branchPoint{r, turns[:i+1]}
+			s.Messages = t.Conversation.Messages.Truncate(t.Covers - 1)
+			if t.ContextVersion > s.ContextVersion {
+				// The program has compacted its context. SparseCheckpoints branches right here.
+				s.ContextVersion = t.ContextVersion
+				s.Compactions = t.ContextVersion
+				s.CompactedAt = i
+			}
+			if where := p.job.Agent.BranchPoints; where == nil || where.Branchable(s) {
+				path = append(path, agent.Checkpoint{State: s, Branchable: true, Replay: countToolCalls(turns[:i])})
+			}
+		}
+		s = s.WithTurn(turns[i])
+	}
+	return append(path, agent.Checkpoint{State: withLogOf(s, end)})
+}
+
+// withLogOf returns the final state end, but with the list of turns of s. Both have equal turns, and the list of s
+// shares its memory with the earlier checkpoints.
+func withLogOf(s, end rollout.State) rollout.State {
+	s.Env = nil
+	s.Messages = end.Messages
+	s.ContextVersion = end.ContextVersion
+	s.Compactions = end.Compactions
+	s.CompactedAt = end.CompactedAt
+	s.Truncated = end.Truncated
+	s.Stop = end.Stop
+	s.Failure = end.Failure
+	s.Settled = end.Settled
+	s.Output = end.Output
+	s.Counts = end.Counts
+	return s.WithTurn() // the turns account for all these messages
+}
+
+// countToolCalls returns the number of tool calls in these turns.
+func countToolCalls(turns []*rollout.Turn) (calls int) {
+	for _, t := range turns {
+		if t.Transition != nil {
+			calls += t.Transition.ToolCalls
+		}
+	}
+	return calls
+}

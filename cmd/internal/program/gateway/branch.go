@@ -1,0 +1,110 @@
+package gateway
+
+import (
+	"focus/cmd/internal/program/gateway/wire"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Record is what a branch needs to know about a finished rollout, in addition to its turns. It can be written as JSON.
+type Record struct {
+	// Turns has an entry for each turn of the rollout.
+	Turns []TurnRecord
+	// Refused has the errors of the requests that were too long or could not be rendered. The keys come from
+	// [turn.position].
+	Refused map[string]*wire.Error
+	// Others has the requests for other models from before the last branch point.
+	Others []OtherRecord `json:",omitempty"`
+}
+
+// TurnRecord is what a branch needs of one turn. The log of a run stores it under these field names.
+type TurnRecord struct {
+	// ID is the id of the turn's reply. Anchor is the id of the earlier reply that the turn's prompt continues, or
+	// empty.
+	ID, Anchor string
+	// Asked is the time of the request on the session's clock. Named says that a header has named a subagent.
+	Asked int
+	Named bool `json:",omitempty"`
+	// Point says that a branch can keep the turns before this one, and sample this one again.
+	Point bool `json:",omitempty"`
+	// Shape is a hash of the request's schema, prefill, tool_choice and template variables.
+	Shape string `json:",omitempty"`
+	// Opening counts the tokens of the reply that stand in its prompt, as a prefill does. ChangesHeader says that these
+	// tokens have changed the end of the prompt that the chat template wrote.
+	Opening       int  `json:",omitempty"`
+	ChangesHeader bool `json:",omitempty"`
+	// Stop, Rest and Dropped copy the fields of [agent.Taken] that say how a stop string or a limit of calls has cut
+	// the reply.
+	Stop, Rest []byte `json:",omitempty"`
+	Dropped    int    `json:",omitempty"`
+	// AsSampled is the text of the reply with its outer blanks. It is empty if it equals the content of the turn's
+	// message.
+	AsSampled []byte `json:",omitempty"`
+	// Scores has the logprobs that the program got, if the policy had to score the reply for them. It is nil if the
+	// program got the logprobs from sampling, or none.
+	Scores *policy.Scores `json:",omitempty"`
+}
+
+// Past is the turns of a rollout up to and including the one at a branch point, and the record of that rollout.
+type Past struct {
+	Turns []*rollout.Turn
+	*Record
+}
+
+// markBranchPoints finds the turns before which a branch can start, and gives each turn the number of branch points so
+// far. A replay must be able to bring the program to exactly the moment of a branch point. The turns are in the order
+// of their requests.
+func markBranchPoints(turns []*turn) {
+	// blocking has the earlier turns that allow no branch point until a later request builds on them.
+	blocking := map[*turn]bool{}
+	lastReplyAt := 0
+	points := 0
+	for i, t := range turns {
+		// While two requests are open, timing decides what the program has done, and a replay has another timing.
+		earlierRequestsEnded := lastReplyAt < t.requestedAt
+		nextRequestWaited := i+1 == len(turns) || turns[i+1].requestedAt > t.repliedAt
+		isMainDecision := t.agent == "" && !t.isFold && t.isTrained()
+		t.isBranchPoint = t.workspaceRecorded && isMainDecision && earlierRequestsEnded && nextRequestWaited && len(blocking) == 0
+		if t.isBranchPoint {
+			points++
+		}
+		t.pointsSoFar = points
+
+		lastReplyAt = max(lastReplyAt, t.repliedAt)
+		delete(blocking, t.predecessor)
+		// A subagent whose call has no result yet may be changing files in the background.
+		subagentIsWorking := t.agent != "" && t.isTrained() && t.hasCalls() && !t.isPassedOver()
+		// A replay would deliver a reply that the parent has lost, and the program would take another way.
+		if subagentIsWorking || !t.delivered {
+			blocking[t] = true
+		}
+	}
+}
+
+// newRecord returns the record of a finished rollout. log has its turns in the order in which the rollout stores them.
+func newRecord(log []*turn, calls []*otherCall, refusedPrompts map[string]*wire.Error) *Record {
+	record := &Record{Others: otherRecords(log, calls), Refused: refusedPrompts}
+	for _, t := range log {
+		var asSampled []byte
+		if t.AsSampled != t.Message.Content {
+			asSampled = []byte(t.AsSampled)
+		}
+		record.Turns = append(record.Turns, TurnRecord{
+			ID:      t.id,
+			Anchor:  t.anchorID(),
+			Asked:   t.requestedAt,
+			Named:   t.isSubagent(),
+			Point:   t.isBranchPoint,
+			Stop:    []byte(t.Stop),
+			Rest:    []byte(t.Rest),
+			Dropped: t.Dropped,
+
+			Shape:         t.shaping.fingerprint(),
+			Opening:       t.prompt.Prefill,
+			ChangesHeader: t.changesHeader,
+			Scores:        t.scores,
+			AsSampled:     asSampled,
+		})
+	}
+	return record
+}

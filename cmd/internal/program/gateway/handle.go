@@ -1,0 +1,224 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/host/pausetime"
+)
+
+// serve answers a request that has the key of the session.
+func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route) {
+	if s.others.serve(w, r, route) {
+		return
+	}
+	route.Store = &s.responses
+	route.IgnoredFields = s.model.ignoredFields
+	route.Pictures = &s.pictureStore
+	if route.Kind == wire.Stored {
+		// The request may name a response of another model, which the real API would know. So a failure counts as a
+		// refusal, and the rollout gets no reward in place of a 0.
+		if err := s.responses.Serve(w, r, &s.pictureStore); err != nil {
+			route.API.WriteError(w, s.scheduler.refuse(err))
+		}
+		return
+	}
+	if route.Kind == wire.Unknown {
+		s.refuseRoute(w, r, route.API)
+		return
+	}
+	if route.ServeWithoutPolicy(w, r, wire.Model{Name: s.model.Name(), Window: s.model.Window(), Listed: s.model.listed}) {
+		return
+	}
+	s.handle(w, r, route)
+}
+
+// handle answers a request for a reply or for a count of tokens.
+func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Route) {
+	if !s.gate.enter() {
+		route.API.WriteError(w, errSessionOver)
+		return
+	}
+	defer s.gate.leave()
+	defer s.life.recoverPanic()
+	if route.Kind == wire.Generate {
+		s.requests.Add(1)
+	}
+	watch := pausetime.Start(s.scheduler.pausedTime())
+	if !s.gate.takeSlot() {
+		route.API.WriteError(w, errSessionOver)
+		return
+	}
+	defer s.gate.freeSlot()
+	req, err := s.read(w, r, route)
+	// A client can give up while it waits for a slot, because paused requests hold all of them.
+	if errors.Is(err, context.Canceled) && watch.Paused() > 0 && !s.life.isOver() {
+		s.missed.add(nil)
+	}
+	if err != nil {
+		route.API.WriteError(w, s.scheduler.refuse(err))
+		return
+	}
+	if route.Kind == wire.CountTokens {
+		s.serveTokenCount(w, req)
+		return
+	}
+	s.noteModelName(req.Model)
+	s.serveReply(r.Context(), w, req, watch)
+}
+
+// read reads and parses the body of a request, and checks its size.
+func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route) (*wire.Request, error) {
+	body, err := readInTime(s.life.ctx, w, r, s.model.maxBody())
+	if err != nil {
+		return nil, err
+	}
+	req, err := route.Parse(body, r.Header)
+	if err != nil && r.Context().Err() != nil {
+		return nil, context.Canceled // the program has left, so it was refused nothing
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(req.Messages) > MaxMessages {
+		return nil, wire.Errorf(wire.TooLarge, "the request has %d messages, and the limit is %d", len(req.Messages), MaxMessages)
+	}
+	s.pictures.warnIfOmitted(req)
+	return req, nil
+}
+
+// serveReply answers a request for a reply. ctx ends when the client leaves, and watch was started when it came.
+func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wire.Request, watch pausetime.Stopwatch) {
+	answer := req.Hold(w)
+	defer answer.Close()
+	if err := s.check(req); err != nil {
+		answer.Fail(s.scheduler.refuse(err))
+		return
+	}
+	repeatsMissed := s.missed.takeOver(req)
+	answeredBefore := s.answered.Load()
+	switch {
+	case s.answer(ctx, w, req, answer):
+		s.answered.Add(1)
+	case !repeatsMissed && watch.Paused() == 0:
+		// No pause has delayed the request.
+	case !s.life.isOver():
+		s.missed.add(req)
+	case s.answered.Load() == answeredBefore:
+		// The program has got nothing from the model since this request. If it has ended by itself, it has given up,
+		// although its connection is still open. A request in the background of other turns is no such case.
+		s.missed.addOpenAtEnd()
+	}
+}
+
+// answer sends the replies of a request's turns, or a refusal. It reports false if the client has left or the session
+// has ended before that.
+func (s *Session) answer(ctx context.Context, w http.ResponseWriter, req *wire.Request, answer *wire.Answer) bool {
+	choices, err := s.scheduler.admit(ctx, req)
+	if err != nil {
+		answer.Fail(s.scheduler.refuse(err))
+		return ctx.Err() == nil && !s.life.isOver()
+	}
+	delivered := false
+	defer func() { s.scheduler.stopWaiting(choices, delivered) }()
+	answer.Expect(choices[0].id, choices[0].prompt.Tokens.Len())
+	var replies []wire.Reply
+	for _, t := range choices {
+		select {
+		case <-t.done:
+		case <-ctx.Done():
+			return false
+		}
+		if t.err != nil {
+			answer.Fail(s.scheduler.refuse(t.err))
+			return ctx.Err() == nil && !s.life.isOver()
+		}
+		replies = append(replies, t.replyWithEcho())
+	}
+	// Finish waits for this handler, so a client that does not read gets only one more second then.
+	stop := expireAfter(s.life.ctx, time.Second, http.NewResponseController(w).SetWriteDeadline)
+	defer stop()
+	// A write to a client that has left can succeed, and the reply would be trained although nobody got it.
+	if ctx.Err() != nil {
+		return false
+	}
+	delivered = answer.Send(replies[0], replies[1:]...) == nil
+	return delivered
+}
+
+// check returns an error if a request for a reply cannot be served, and otherwise prepares it.
+func (s *Session) check(req *wire.Request) error {
+	if err := cmp.Or(s.model.checkPlain(req), s.model.checkLogprobs(req)); err != nil {
+		return err
+	}
+	return s.prepare(req)
+}
+
+// prepare gives a request its whole history, and checks that the policy can render its pictures.
+func (s *Session) prepare(req *wire.Request) error {
+	if err := s.scheduler.completeHistory(req); err != nil {
+		return err
+	}
+	return s.pictures.measureAll(req)
+}
+
+// expireAfter lets a deadline of a connection expire some time after ctx has ended. That frees a
+// handler which is blocked in a read or a write. After stop has returned, setDeadline is not called.
+func expireAfter(ctx context.Context, delay time.Duration, setDeadline func(time.Time) error) (stop func()) {
+	stopped := make(chan struct{})
+	returned := make(chan struct{})
+	preventStart := context.AfterFunc(ctx, func() {
+		defer close(returned)
+		select {
+		case <-time.After(delay):
+			_ = setDeadline(time.Now()) // a closed connection needs none
+		case <-stopped:
+		}
+	})
+	return func() {
+		close(stopped)
+		if !preventStart() {
+			<-returned
+		}
+	}
+}
+
+// readInTime reads the body of a request, within the limits of time and of bytes, or until ctx ends.
+func readInTime(ctx context.Context, w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
+	setDeadline := http.NewResponseController(w).SetReadDeadline
+	deadline := time.Now().Add(readTimeout)
+	_ = setDeadline(deadline) // not every writer has deadlines
+	stop := expireAfter(ctx, 0, setDeadline)
+	body, err := wire.ReadBody(r, limit)
+	stop()
+	switch {
+	case err == nil:
+		_ = setDeadline(time.Time{}) // the answer may take longer than the timeout
+	case r.Context().Err() != nil && time.Now().Before(deadline):
+		// A program that exits while it sends a request was refused nothing.
+		err = context.Canceled
+	}
+	return body, err
+}
+
+// serveTokenCount answers a request for a count of tokens with the length of its prompt, which is rendered as a new
+// conversation.
+func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
+	if err := s.prepare(req); err != nil {
+		req.API.WriteError(w, s.scheduler.refuse(err))
+		return
+	}
+	tokens, err := s.model.countTokens(req)
+	if isPolicyFailure(err) {
+		s.life.fail(err)
+	}
+	if err != nil {
+		req.API.WriteError(w, s.scheduler.refuse(err))
+		return
+	}
+	wire.WriteCount(w, tokens)
+}

@@ -1,0 +1,12 @@
+package gateway
+
+import (
+	"testing"
+
+	"focus/internal/testkit/slowtest"
+)
+
+func TestMain(m *testing.M) {
+	slowtest.CollectLess()
+	m.Run()
+}

@@ -1,0 +1,12 @@
+package training
+
+import (
+	"testing"
+
+	"focus/internal/testkit/slowtest"
+)
+
+func TestMain(m *testing.M) {
+	slowtest.CollectLess()
+	m.Run()
+}

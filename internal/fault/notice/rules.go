@@ -1,0 +1,53 @@
+package notice
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"focus/internal/fault/suggest"
+)
+
+// Action says what becomes of the warnings of a code.
+type Action string
+
+// The actions. Show is the default, which --set can put in the place of another one.
+const (
+	Show   Action = "show"
+	Ignore Action = "ignore"
+	Error  Action = "error"
+)
+
+// Rules are the section `warnings` of a job: actions by the names of codes.
+type Rules map[string]Action
+
+// Validate reports each unknown code and action.
+func (r Rules) Validate() error {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(r)) {
+		if _, known := Find(name); !known {
+			errs = append(errs, fmt.Errorf("warnings.%s: no warning has this code (`focus help warnings` lists all)%s", name, suggest.Nearest(name, Names())))
+		}
+		if action := r[name]; action != Show && action != Ignore && action != Error {
+			errs = append(errs, fmt.Errorf("warnings.%s: %q must be ignore, error or show", name, action))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Ignores reports whether the warnings of a code are dropped.
+func (r Rules) Ignores(code Code) bool {
+	// The two have separate codes only so that `reward-constant: error` stops no job that an earlier release ran.
+	if code == EnvRewardConstant && r[code.Name] == "" {
+		code = RewardConstant
+	}
+	return r[code.Name] == Ignore
+}
+
+// FatalError is a warning that the rules make an error.
+type FatalError struct{ Warning Warning }
+
+func (e *FatalError) Error() string {
+	return fmt.Sprintf("warnings.%s is error, and the job has given this warning: %s", e.Warning.Code, e.Warning.Headline())
+}
