@@ -45,6 +45,8 @@
 //     ids and other pictures are not equal, and have other hashes.
 //  10. The [Episode] is computed from the log too. It has what happened, while [State].Messages
 //     has what the model sees next. Whatever judges a rollout reads the episode.
+//  11. Each [StopReason] declares once, in stop.go, whether its rollout is scored, trained and truncated.
+//     Other code asks its methods, and keeps no list of its own. A switch over reasons names them all.
 //
 // The package does no IO, reads no clock and starts no goroutine. Package policy talks to a model, package env runs an
 // environment, package contexts decides what the model sees, and package search branches.
