@@ -16,7 +16,7 @@ import (
 // errOutline says that the stored outline of an episode refers to something that the rollout's rows do not have.
 var errOutline = fmt.Errorf("%w: info.volatile.outline does not fit the rows", ErrDamaged)
 
-// episodeReader reads the episodes of a run's rollouts in order. python/focus_rollouts/_stored.py has the same rules.
+// episodeReader reads the episodes of a run's rollouts in order. python/focus_rollouts/_reading/_stored.py has the same rules.
 type episodeReader struct {
 	// columns is the row of the task, which only the first rollout of the group stores.
 	columns json.RawMessage

@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// This file finds the errors of a rollout in its rows. python/focus_rollouts/_errors.py has the same rules.
+// This file finds the errors of a rollout in its rows. python/focus_rollouts/_reading/_errors.py has the same rules.
 
 const (
 	// envCausePrefix begins the cause of each error in an environment's own code, such as env_raised.

@@ -9,7 +9,8 @@ import pathlib
 from typing import Any
 
 import torch
-from focus_rollouts import _drift, _sampling
+from focus_rollouts import _drift
+from focus_rollouts._rows import _sampling
 from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel
 
 EMBEDDED = pathlib.Path(__file__).resolve().parents[2] / "policy/tinylm/model"

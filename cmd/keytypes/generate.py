@@ -17,7 +17,7 @@ from typing import Any
 
 Schema = dict[str, Any]
 
-# The objects that a key takes, as itself or as the `path` of its kind for Python. See focus_rollouts/_keys.py.
+# The objects that a key takes, as itself or as the `path` of its kind for Python. See focus_rollouts/_settings/_keys.py.
 OBJECTS = {
     "policy": ["_forms.ServedPolicy"],
     "teacher": ["_forms.ServedPolicy"],

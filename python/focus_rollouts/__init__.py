@@ -9,9 +9,9 @@
 
 from . import context, scoring, search, trainers
 from ._drift import check_logprobs
-from ._pictures import pictures
 from ._play import play
-from ._wire import JobError, NoTasksLeft
+from ._protocol._wire import JobError, NoTasksLeft
+from ._rows._pictures import pictures
 from .aio import AsyncJob
 from .batch import Batch
 from .context import AppendOnly, ContextTools, Segments, Summarize

@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ._sampling import Parameters
-from ._warnings import warn
+from ._protocol._warnings import warn
+from ._rows._sampling import Parameters
 from .packing import Pack
 
 # The largest mean differences of a token that each precision explains.

@@ -13,10 +13,11 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from typing import IO, Any, Unpack
 
-from . import _caller, _keys, _program, _tasks
-from ._bar import Bar
-from ._keys import JobKeys
-from ._wire import JobError
+from ._protocol._wire import JobError
+from ._running import _caller, _program
+from ._running._bar import Bar
+from ._settings import _keys, _tasks
+from ._settings._keys import JobKeys
 from .job import Path, Settings
 from .run import Run
 

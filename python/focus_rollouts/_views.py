@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ._large import Tasks
+from ._protocol._large import Tasks
 from .row import Row
 from .run import _with_added_keys
 

@@ -9,9 +9,9 @@ from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, ParamSpec, Self, TypeVar
 
-from . import _caller, _program
-from ._across import ObjectTask
-from ._wire import Hangup, JobError, hangup
+from ._protocol._wire import Hangup, JobError, hangup
+from ._running import _caller, _program
+from ._running._across import ObjectTask
 from .batch import Batch
 from .job import Job, _pausing
 

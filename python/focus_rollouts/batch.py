@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, overload
 
 import pyarrow as pa
 
-from ._large import ONCE, Json, Resolver, Tasks
-from ._pictures import File, with_files
-from ._stored import episodes_of
-from ._summary import counted
+from ._protocol._large import ONCE, Json, Resolver, Tasks
+from ._reading._stored import episodes_of
+from ._reading._summary import counted
+from ._rows._pictures import File, with_files
 from ._views import array_entries, viewed_rows
 from .named import decoded
 from .row import Row
@@ -20,7 +20,7 @@ from .run import _rows_of
 from .scoring import Episode
 
 if TYPE_CHECKING:
-    from ._messages import Step
+    from ._protocol._messages import Step
 
 _TASK = b"focus.task."
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
-from ._agents import refuse_agent_scores
-from ._warnings import warn
+from ._protocol._warnings import warn
+from ._rows._agents import refuse_agent_scores
 from .row import Method, Row
 
 

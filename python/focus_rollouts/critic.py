@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from numpy.typing import ArrayLike
 
-from ._gae import Targets, check_lambdas, of_sequence, problem_of
+from ._rows._gae import Targets, check_lambdas, of_sequence, problem_of
 from .row import Row, trainable
 
 

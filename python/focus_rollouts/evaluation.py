@@ -13,7 +13,7 @@ from .run import Run, RunError
 from .scoring import Episode
 
 if TYPE_CHECKING:
-    from ._messages import EvaluateReply
+    from ._protocol._messages import EvaluateReply
 
 
 class Evaluation(dict[str, Any]):

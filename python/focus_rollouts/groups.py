@@ -6,8 +6,8 @@ import hashlib
 import statistics
 from collections.abc import Sequence
 
-from ._agents import refuse_agent_scores
-from ._large import stored_info
+from ._protocol._large import stored_info
+from ._rows._agents import refuse_agent_scores
 from .credit import optimised_reward
 from .row import Row
 

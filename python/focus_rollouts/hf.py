@@ -8,7 +8,7 @@ import numpy as np
 import torch
 from torch.utils.checkpoint import checkpoint
 
-from . import _attention, _head, _pixels
+from ._models import _attention, _head, _pixels
 from .named import joined
 from .packing import Pack
 from .row import Row

@@ -20,19 +20,21 @@ from typing import TYPE_CHECKING, Any, Self, Unpack
 
 import pyarrow as pa
 
-from . import _across, _caller, _guesses, _program, _tasks, _warnings, _wire
-from ._caches import cache_warning
-from ._folders import new_folder
-from ._keys import JobKeys, Keys
-from ._pictures import File, fetch_picture
-from ._wire import JobError
+from ._protocol import _warnings, _wire
+from ._protocol._wire import JobError
+from ._rows._pictures import File, fetch_picture
+from ._running import _across, _caller, _program
+from ._running._caches import cache_warning
+from ._settings import _guesses, _tasks
+from ._settings._folders import new_folder
+from ._settings._keys import JobKeys, Keys
 from .batch import Batch
 from .evaluation import Evaluation
 from .outside import Rollout
 from .run import Run
 
 if TYPE_CHECKING:
-    from . import _messages
+    from ._protocol import _messages
 
 Path = str | os.PathLike[str]
 """The path of a file or folder."""

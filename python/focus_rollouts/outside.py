@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Self, Unpack
 
 if TYPE_CHECKING:
-    from ._messages import EndRequest
+    from ._protocol._messages import EndRequest
 
 _MAX_REWARD = 1e30  # as rollout.MaxReward in Go
 

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from . import _gae, _sampling
-from ._pictures import moved
+from ._rows import _gae, _sampling
+from ._rows._pictures import moved
 from .named import Sets, arrays, joined
 from .row import Row, old_logprobs, trainable
 

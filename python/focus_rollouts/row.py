@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from typing import Any, TypedDict
 
-from ._large import stored_info, whole_task
+from ._protocol._large import stored_info, whole_task
 
 _Return = TypedDict("_Return", {"return": float | None})
 """`return` is a word of Python, so a class cannot declare it."""

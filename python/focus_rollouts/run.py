@@ -18,11 +18,12 @@ from typing import Any, Literal, cast, get_args
 
 import pyarrow as pa
 
-from . import _commands, _errors, _large, _seconds, _summary
-from ._pictures import File, has_hash, is_hash, with_files
-from ._rollout_frame import frame_of
-from ._stored import episodes_of, episodes_with_rows
-from ._warnings import warn
+from ._protocol import _large
+from ._protocol._warnings import warn
+from ._reading import _commands, _errors, _seconds, _summary
+from ._reading._rollout_frame import frame_of
+from ._reading._stored import episodes_of, episodes_with_rows
+from ._rows._pictures import File, has_hash, is_hash, with_files
 from .credit import method
 from .row import Row
 from .scoring import Episode

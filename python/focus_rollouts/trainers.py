@@ -13,10 +13,11 @@ import itertools
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _gae, _pictures, _pixels, _replay, _teacher
-from ._large import stored_info
-from ._pictures import refuse_pictures
-from ._warnings import warn
+from ._models import _pixels
+from ._protocol._large import stored_info
+from ._protocol._warnings import warn
+from ._rows import _gae, _pictures, _replay, _teacher
+from ._rows._pictures import refuse_pictures
 from .credit import CreditWarning, checked_reward, lone_survivor
 from .groups import filled, rollouts, usable
 from .named import replayed

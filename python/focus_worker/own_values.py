@@ -29,7 +29,7 @@ TRUTHS = (
 
 
 class Arguments(Protocol):
-    """The original `args` that the user has passed to Job. focus_rollouts/_arguments.py describes the methods."""
+    """The `args` that the user has passed to Job. focus_rollouts/_settings/_arguments.py describes the methods."""
 
     def restore(self, path: str, args: dict[str, Any]) -> dict[str, Any]: ...
 

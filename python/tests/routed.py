@@ -7,7 +7,7 @@ import subprocess
 
 import numpy
 import runs
-from focus_rollouts import _program
+from focus_rollouts._running import _program
 
 LAYERS, PER_TOKEN = 3, 2
 VLLM, SGLANG = ("--masks", "--generate=ids"), ("--sglang",)

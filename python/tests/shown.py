@@ -8,7 +8,7 @@ import subprocess
 
 import numpy
 import runs
-from focus_rollouts import _program
+from focus_rollouts._running import _program
 from PIL import Image
 
 MARKS = ["<|vision_start|>", "<|vision_end|>", "<|image_pad|>", "<|video_pad|>"]

@@ -14,7 +14,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import waiting
-from focus_rollouts import AsyncJob, Batch, Job, JobError, _across, _caller, _wire
+from focus_rollouts import AsyncJob, Batch, Job, JobError
+from focus_rollouts._protocol import _wire
+from focus_rollouts._running import _across, _caller
 
 CALLS = 40  # more than any default pool has threads
 TIMED = ("seconds/", "bounded_by/", "wait_s")
@@ -150,7 +152,7 @@ class AcrossUpdatesTest(unittest.TestCase):
         _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         script = f"""
 import resource
-from focus_rollouts import _across
+from focus_rollouts._running import _across
 resource.setrlimit(resource.RLIMIT_NOFILE, (256, {hard}))
 _across.allow_many_connections()
 print(resource.getrlimit(resource.RLIMIT_NOFILE)[0])

@@ -13,7 +13,8 @@ import unittest.mock
 import warnings
 
 import shown
-from focus_rollouts import Job, Run, RunError, _program, pictures
+from focus_rollouts import Job, Run, RunError, pictures
+from focus_rollouts._running import _program
 
 CAMERA = """
 import os

@@ -13,7 +13,8 @@ import urllib.request
 
 import numpy
 import routed
-from focus_rollouts import Job, Run, _program, arrays, pack, trainers
+from focus_rollouts import Job, Run, arrays, pack, trainers
+from focus_rollouts._running import _program
 from waiting import wait_until
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))

@@ -14,7 +14,7 @@ import threading
 
 import numpy as np
 from focus_rollouts import Episode, JobError, play
-from focus_rollouts._keys import Keys
+from focus_rollouts._settings._keys import Keys
 from focus_rollouts.context import Turns
 from test_objects import ObjectTest
 

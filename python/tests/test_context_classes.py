@@ -11,7 +11,7 @@ import unittest
 
 import runs
 from focus_rollouts import AppendOnly, ContextTools, JobError, Segments, Summarize, play
-from focus_rollouts._keys import Keys
+from focus_rollouts._settings._keys import Keys
 from focus_rollouts.context import (
     ContextManager,
     IncompleteCompactionError,

@@ -11,7 +11,8 @@ import tempfile
 import unittest
 from typing import Any
 
-from focus_rollouts import AppendOnly, ContextTools, JobError, Segments, Summarize, _program, play
+from focus_rollouts import AppendOnly, ContextTools, JobError, Segments, Summarize, play
+from focus_rollouts._running import _program
 from focus_rollouts.context import Compaction, ContextManager, PolicyTraits, Turns
 from test_play import digest, focus
 

@@ -11,7 +11,8 @@ import tempfile
 import unittest
 import unittest.mock
 
-from focus_rollouts import Job, JobError, _program, info, play
+from focus_rollouts import Job, JobError, info, play
+from focus_rollouts._running import _program
 
 ROWS = [{"prompt": f"Tell me about {n}."} for n in range(2)]
 JOB = {

@@ -19,9 +19,10 @@ from typing import Annotated
 
 import pyarrow as pa
 import runs
-from focus_rollouts import Episode, Job, JobError, Run, Segments, Summarize, _commands, play
+from focus_rollouts import Episode, Job, JobError, Run, Segments, Summarize, play
 from focus_rollouts._episodes import asked_by
-from focus_rollouts._stored import episodes_of
+from focus_rollouts._reading import _commands
+from focus_rollouts._reading._stored import episodes_of
 from focus_rollouts.context import PromptTokens
 from focus_rollouts.scoring import Call, Rollout, Turn
 

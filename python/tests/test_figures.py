@@ -15,7 +15,9 @@ import warnings
 from statistics import fmean
 
 import yaml
-from focus_rollouts import Job, JobError, Run, RunError, _commands, _program
+from focus_rollouts import Job, JobError, Run, RunError
+from focus_rollouts._reading import _commands
+from focus_rollouts._running import _program
 from waiting import wait_until
 
 GAME = """

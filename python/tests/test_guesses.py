@@ -10,7 +10,8 @@ import tempfile
 import typing
 import unittest
 
-from focus_rollouts import Job, JobError, _program, keys, play
+from focus_rollouts import Job, JobError, keys, play
+from focus_rollouts._running import _program
 from focus_rollouts.context import PromptTokens
 
 JOB = {"tasks": ["3 5\n8"], "policy": "tinylm", "search": {"size": 1}, "agent": {"max_tokens": 4}}

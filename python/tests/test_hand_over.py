@@ -13,8 +13,9 @@ from unittest import mock
 import numpy as np
 import routed
 import runs
-from focus_rollouts import Job, Row, Run, _sampling, arrays, old_logprobs, trainable, weighted
-from focus_rollouts._keys import Keys
+from focus_rollouts import Job, Row, Run, arrays, old_logprobs, trainable, weighted
+from focus_rollouts._rows import _sampling
+from focus_rollouts._settings._keys import Keys
 from focus_rollouts._views import viewed_rows
 from focus_rollouts.plugins import _metrics
 from focus_rollouts.plugins._jobfile import JobFile, Sampling

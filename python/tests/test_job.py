@@ -13,7 +13,8 @@ import unittest.mock
 
 import pandas as pd
 import runs
-from focus_rollouts import AsyncJob, Job, JobError, NoTasksLeft, Run, _program
+from focus_rollouts import AsyncJob, Job, JobError, NoTasksLeft, Run
+from focus_rollouts._running import _program
 
 MODEL = runs.REPOSITORY / "policy/tinylm/model"
 SHORT = runs.REPOSITORY / "examples/train/job.yaml"
@@ -274,7 +275,7 @@ class JobTest(unittest.TestCase):
 
     def test_a_batch_that_was_sent_and_not_read_comes_again(self):
         job = self.job()
-        with unittest.mock.patch("focus_rollouts._wire._read", side_effect=TimeoutError):
+        with unittest.mock.patch("focus_rollouts._protocol._wire._read", side_effect=TimeoutError):
             self.assertRaises(TimeoutError, job.batch, 1)
             self.assertRaises(TimeoutError, asyncio.run, AsyncJob(job).batch(1))
         self.assertEqual(len(set(tasks(job.batch(12)))), 12)

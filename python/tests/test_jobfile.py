@@ -7,8 +7,9 @@ import tempfile
 import unittest
 from unittest import mock
 
-from focus_rollouts import Job, JobError, _program
-from focus_rollouts._keys import Keys
+from focus_rollouts import Job, JobError
+from focus_rollouts._running import _program
+from focus_rollouts._settings._keys import Keys
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 
 HOW = Sampling(32, 9, 1, 1, None)

@@ -13,7 +13,8 @@ from typing import Any
 
 import pyarrow as pa
 import runs
-from focus_rollouts import Job, Run, RunError, _large, info
+from focus_rollouts import Job, Run, RunError, info
+from focus_rollouts._protocol import _large
 
 JOB = runs.REPOSITORY / "examples/methods/memagent.yaml"
 DOCUMENT = 'Ada <Voss> was "born" in Tarn, é.\n' * 150

@@ -11,7 +11,8 @@ import time
 import unittest.mock
 
 import numpy as np
-from focus_rollouts import AsyncJob, JobError, _shared_loop
+from focus_rollouts import AsyncJob, JobError
+from focus_rollouts._guest import _shared_loop
 from test_objects import ROWS, ObjectTest, cell, rewards, values
 from waiting import wait_until
 

@@ -16,7 +16,9 @@ import numpy as np
 import pandas as pd
 import pyarrow as pa
 import runs
-from focus_rollouts import JobError, _tasks, _wire, play
+from focus_rollouts import JobError, play
+from focus_rollouts._protocol import _wire
+from focus_rollouts._settings import _tasks
 from test_objects import ObjectTest, rewards
 
 Point = collections.namedtuple("Point", "x y")

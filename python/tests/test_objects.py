@@ -25,7 +25,8 @@ import warnings
 import numpy as np
 import runs
 import yaml
-from focus_rollouts import AsyncJob, Job, JobError, _caller
+from focus_rollouts import AsyncJob, Job, JobError
+from focus_rollouts._running import _caller
 
 METHODS = runs.REPOSITORY / "examples/methods"
 TESTDATA = runs.REPOSITORY / "env/python/testdata"

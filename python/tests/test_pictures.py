@@ -17,18 +17,9 @@ import numpy
 import pyarrow
 import runs
 import shown
-from focus_rollouts import (
-    AsyncJob,
-    Job,
-    JobError,
-    Run,
-    RunError,
-    _pictures,
-    _wire,
-    pack,
-    pictures,
-    trainers,
-)
+from focus_rollouts import AsyncJob, Job, JobError, Run, RunError, pack, pictures, trainers
+from focus_rollouts._protocol import _wire
+from focus_rollouts._rows import _pictures
 from PIL import Image
 from shown import file_of, noise, pixels
 

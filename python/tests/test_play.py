@@ -15,7 +15,8 @@ import unittest
 import unittest.mock
 
 import runs
-from focus_rollouts import JobError, Run, _bar, _program, context, play
+from focus_rollouts import JobError, Run, context, play
+from focus_rollouts._running import _bar, _program
 
 ROWS = [{"prompt": f"3 {n}\n{3 + n}", "answer": n} for n in range(4)]
 JOB = {"policy": "tinylm", "search": {"size": 2}, "agent": {"max_tokens": 6}, "run": {"concurrency": 2}}

@@ -12,7 +12,8 @@ import unittest
 import unittest.mock
 
 import runs
-from focus_rollouts import Job, JobError, _program
+from focus_rollouts import Job, JobError
+from focus_rollouts._running import _program
 from waiting import wait_until
 
 MODEL = runs.REPOSITORY / "policy/tinylm/model"

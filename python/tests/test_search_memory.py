@@ -11,7 +11,8 @@ import tempfile
 import unittest
 import unittest.mock
 
-from focus_rollouts import Job, JobError, Run, _program, info, play
+from focus_rollouts import Job, JobError, Run, info, play
+from focus_rollouts._running import _program
 from focus_rollouts.plugins._starts import Starts
 
 TASKS = 20

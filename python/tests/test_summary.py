@@ -9,7 +9,8 @@ import tempfile
 import unittest
 
 import runs
-from focus_rollouts import Run, _program
+from focus_rollouts import Run
+from focus_rollouts._running import _program
 
 FIRST_REPLY_DECIDES = """
 class Game:

@@ -11,7 +11,8 @@ import unittest.mock
 
 import numpy as np
 import runs
-from focus_rollouts import Job, _program, trainable, trainers
+from focus_rollouts import Job, trainable, trainers
+from focus_rollouts._running import _program
 
 PROGRAM = """
 import json, urllib.request

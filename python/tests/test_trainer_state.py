@@ -9,7 +9,8 @@ import unittest
 from unittest import mock
 
 import runs
-from focus_rollouts import Job, _program
+from focus_rollouts import Job
+from focus_rollouts._running import _program
 
 MODEL = runs.REPOSITORY / "policy/tinylm/model"
 ROWS = [{"prompt": "2+2"}]

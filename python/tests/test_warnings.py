@@ -11,7 +11,7 @@ import warnings
 from unittest import mock
 
 from focus_rollouts import CreditWarning, Job, JobError
-from focus_rollouts._warnings import record, warn
+from focus_rollouts._protocol._warnings import record, warn
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._player import Player
 

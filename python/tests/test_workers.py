@@ -13,7 +13,8 @@ import unittest
 import unittest.mock
 
 import runs
-from focus_rollouts import Job, _program
+from focus_rollouts import Job
+from focus_rollouts._running import _program
 
 FILES = {
     "job.yaml": "{reward: code/score.py, policy: tinylm, search: {size: 2}, agent: {max_tokens: 4}, python: {workers: 1}, run: {files: 'more/*'}}",

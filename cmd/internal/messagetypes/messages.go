@@ -129,7 +129,7 @@ func jobStub() stub {
 		training = "cmd/internal/training."
 	)
 	return stub{
-		path:  "python/focus_rollouts/_messages.pyi",
+		path:  "python/focus_rollouts/_protocol/_messages.pyi",
 		title: "The requests and replies of `focus job`. `focus help reference/formats` describes its routes.",
 		messages: map[string]message{
 			"JobFlags":        {"cmd/internal/cli.stdinFlags", goReads},

@@ -101,7 +101,7 @@ func TestPythonWarnsInOnePlaceWithKnownCodes(t *testing.T) {
 			codes = append(codes, call[1])
 		}
 	}
-	assert.Equal(t, []string{"_warnings.py"}, places)
+	assert.Equal(t, []string{"_protocol/_warnings.py"}, places)
 	assert.Contains(t, codes, "credit-lost")
 	assert.Subset(t, Names(), codes)
 }

@@ -8,8 +8,8 @@ import pathlib
 import sys
 from collections.abc import Sequence
 
-from .._program import find
-from .._wire import JobError
+from .._protocol._wire import JobError
+from .._running._program import find
 from ..run import RunError
 from . import _report
 from ._cosine import MIN_TASKS

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from .._wire import JobError
+from .._protocol._wire import JobError
 from ..row import Row
 from ..run import Run
 

@@ -15,8 +15,8 @@ import os
 import statistics
 from collections.abc import Sequence
 
-from .._agents import rollout_reward
-from .._large import stored_info
+from .._protocol._large import stored_info
+from .._rows._agents import rollout_reward
 from ..row import Row
 
 

@@ -7,8 +7,8 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
-from .. import _program
-from .._keys import Keys
+from .._running import _program
+from .._settings._keys import Keys
 from ..job import Path, Settings, _assignments
 
 _OF_ANY_KIND = ("chat_template_kwargs", "date", "history", "response_template", "template", "tokens", "tools", "window")

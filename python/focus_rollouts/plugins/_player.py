@@ -10,8 +10,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from .. import _caller, _warnings
-from .._keys import Keys
+from .._protocol import _warnings
+from .._running import _caller
+from .._settings._keys import Keys
 from ..batch import Batch
 from ..credit import CreditWarning
 from ..job import Job, Path, _assignments

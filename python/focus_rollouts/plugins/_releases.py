@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from .._warnings import warn
+from .._protocol._warnings import warn
 
 Minor = tuple[int, int]
 

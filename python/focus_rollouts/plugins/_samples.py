@@ -10,12 +10,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from .. import _sampling
-from .._agents import agent_rewards, rollout_reward
-from .._large import stored_info
-from .._pictures import Entries, moved
-from .._pixels import Shown, span
-from .._teacher import taught
+from .._models._pixels import Shown, span
+from .._protocol._large import stored_info
+from .._rows import _sampling
+from .._rows._agents import agent_rewards, rollout_reward
+from .._rows._pictures import Entries, moved
+from .._rows._teacher import taught
 from ..groups import rollouts
 from ..named import Sets, replayed
 from ..row import Row, old_logprobs, trainable

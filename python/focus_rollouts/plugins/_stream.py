@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from typing import NamedTuple
 
-from .._wire import JobError
+from .._protocol._wire import JobError
 from ..job import Job
 from ..row import Row
 from ._jobfile import JobFile

@@ -16,7 +16,8 @@ import torch
 from torch.nn.attention import SDPBackend, sdpa_kernel
 from transformers import AttentionInterface
 
-from .. import _attention, hf
+from .. import hf
+from .._models import _attention
 from ..packing import Pack, _sees
 
 if TYPE_CHECKING:

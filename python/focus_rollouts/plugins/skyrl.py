@@ -28,8 +28,8 @@ with _releases.checked(_releases.SKYRL):
 
     from ._skyrl.asynchronous import GROUP, AwaitedStream, FullyAsynchronous
 
-from .. import _pixels
-from .._replay import skyrl_experts, skyrl_supports
+from .._models import _pixels
+from .._rows._replay import skyrl_experts, skyrl_supports
 from ..credit import CreditWarning
 from ..job import Path, Settings
 from ..row import Row

@@ -6,10 +6,11 @@ import os
 from collections.abc import Callable, Iterable
 from typing import Any, Self
 
-from .. import _across, trainers
+from .. import trainers
 from .._forms import ServedPolicy
-from .._large import stored_info
-from .._warnings import warn
+from .._protocol._large import stored_info
+from .._protocol._warnings import warn
+from .._running import _across
 from ..credit import CreditWarning
 from ..job import Job
 from ..row import Row, trainable, weighted

@@ -24,7 +24,7 @@ with _releases.checked(_releases.TRL):
 
     from ._trl.internals import Internals
 
-from .._keys import Keys
+from .._settings._keys import Keys
 from ..job import Job, Path, Settings
 from ..row import Row
 from ._jobfile import JobFile, refuse, template_keys
@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     )
     from transformers.trainer_utils import TrainOutput
 
-    from .._messages import PolicyDescription
+    from .._protocol._messages import PolicyDescription
     from ..keys import Context, Credit, Search
     from ._trl.internals import GRPOConfig, RewardFunc, RolloutFunc
 

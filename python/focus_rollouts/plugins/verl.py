@@ -31,7 +31,8 @@ with _releases.checked(_releases.VERL):
     from verl.utils import hf_processor
     from verl.utils.tensordict_utils import list_of_dict_to_tensordict
 
-from .. import _pictures, _pixels, _teacher
+from .._models import _pixels
+from .._rows import _pictures, _teacher
 from ..credit import CreditWarning
 from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys

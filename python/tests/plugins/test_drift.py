@@ -6,7 +6,8 @@ import warnings
 
 import runs
 import torch
-from focus_rollouts import Run, _drift, _sampling, check_logprobs, hf, pack, trainable
+from focus_rollouts import Run, _drift, check_logprobs, hf, pack, trainable
+from focus_rollouts._rows import _sampling
 from focus_rollouts.plugins._sampler.logits import _logprobs
 from focus_rollouts.plugins._sampler.requests import Distribution
 from test_trl_check import disturbed

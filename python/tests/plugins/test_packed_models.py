@@ -9,7 +9,8 @@ import numpy as np
 import torch
 from accelerate.hooks import AlignDevicesHook, add_hook_to_module
 from accelerate.utils import convert_outputs_to_fp32
-from focus_rollouts import _head, hf, pack
+from focus_rollouts import hf, pack
+from focus_rollouts._models import _head
 from focus_rollouts.named import Sets
 from peft import LoraConfig, get_peft_model
 from test_packing import random_rows

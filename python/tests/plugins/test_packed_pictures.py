@@ -10,7 +10,8 @@ from unittest import mock
 import numpy
 import torch
 import transformers as tf
-from focus_rollouts import Run, _head, hf, pack
+from focus_rollouts import Run, hf, pack
+from focus_rollouts._models import _head
 from PIL import Image
 from plugged import MODEL
 

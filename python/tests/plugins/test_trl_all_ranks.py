@@ -14,7 +14,7 @@ from unittest import mock
 import test_trl_replicas
 from accelerate.utils import gather_object
 from focus_rollouts import JobError, weighted
-from focus_rollouts._keys import Keys
+from focus_rollouts._settings._keys import Keys
 from focus_rollouts.plugins._player import Player
 from focus_rollouts.plugins._trl.all_ranks import advice
 from focus_rollouts.plugins.trl import FocusTrainer

@@ -14,7 +14,8 @@ import sighted
 import test_trl_pictures
 import torch
 from datasets import Dataset
-from focus_rollouts import JobError, RunError, _caller, old_logprobs
+from focus_rollouts import JobError, RunError, old_logprobs
+from focus_rollouts._running import _caller
 from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._trl.sampler import sampler_problems, samples_itself
 from focus_rollouts.plugins.trl import FocusTrainer

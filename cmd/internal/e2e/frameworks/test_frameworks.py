@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import players
 from focus_rollouts import Run, info
-from focus_rollouts._caches import cache_warning
+from focus_rollouts._running._caches import cache_warning
 from replies import MANNERS, RIGHT, question
 from servers import Server
 

@@ -18,7 +18,7 @@ import PIL.Image
 import polars as pl
 import pyarrow as pa
 from focus_rollouts import Job, JobError, Run
-from focus_rollouts._tasks import are_rows, store
+from focus_rollouts._settings._tasks import are_rows, store
 
 REPOSITORY = pathlib.Path(__file__).resolve().parents[4]
 ROWS = [
@@ -126,9 +126,7 @@ class TasksTest(unittest.TestCase):
 
     def test_a_file_is_private_and_stays_while_a_process_uses_it(self):
         def in_a_process(rows, ending):
-            code = (
-                f"import os; from focus_rollouts._tasks import store; print(*map(store, {rows}), flush=True); {ending}"
-            )
+            code = f"import os; from focus_rollouts._settings._tasks import store; print(*map(store, {rows}), flush=True); {ending}"
             return subprocess.check_output(
                 [sys.executable, "-c", code], text=True, env=os.environ | {"TMPDIR": os.getcwd()}
             ).split()

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from ..._wire import JobError
+from ..._protocol._wire import JobError
 from .. import _releases
 from .._jobfile import JobFile, refuse
 from .._samples import Sample

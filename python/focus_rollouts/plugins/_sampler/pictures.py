@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import torch
 
-from ... import _pictures, _pixels
+from ..._models import _pixels
+from ..._rows import _pictures
 from .requests import Refused, Request
 
 if TYPE_CHECKING:

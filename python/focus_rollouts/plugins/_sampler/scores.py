@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from transformers import DynamicCache
 
-from ... import _head
+from ..._models import _head
 from .logits import scored
 from .requests import Request, Token
 from .stems import common

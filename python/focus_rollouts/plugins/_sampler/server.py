@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from ... import _caller
-from ..._warnings import warn
+from ..._protocol._warnings import warn
+from ..._running import _caller
 from . import dialect
 from .dialect import Json
 from .listener import Listener

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from skyrl.train.fully_async_trainer import FullyAsyncRayPPOTrainer
 
-from ..._wire import JobError
+from ..._protocol._wire import JobError
 from .._samples import scored
 from .._stream import Group, Stream, Task
 

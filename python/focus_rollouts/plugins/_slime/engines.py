@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
-from ..._wire import JobError
+from ..._protocol._wire import JobError
 from .._jobfile import refuse
 
 # SGLang gives this label to the weights with which it has started.

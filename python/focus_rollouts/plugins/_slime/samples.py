@@ -10,8 +10,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from ... import _pixels, _teacher
-from ..._replay import for_slime
+from ..._models import _pixels
+from ..._rows import _teacher
+from ..._rows._replay import for_slime
 from ...row import Row
 from .._jobfile import JobFile, refuse
 from .._samples import Sample, agents_differ, blank, completed, has_agent_scores, mean_reward, with_a_picture

@@ -10,7 +10,7 @@ A round in which only a critic trains counts as a step, as it does in the traine
 
 from __future__ import annotations
 
-from ..._wire import JobError
+from ..._protocol._wire import JobError
 from .engines import UNLABELLED
 
 

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from accelerate.utils import gather_object
 
-from ... import _caller
-from ..._far_link import FarLink
-from ..._keys import Keys
-from ..._lines import Line
+from ..._guest._lines import Line
+from ..._running import _caller
+from ..._running._far_link import FarLink
+from ..._settings._keys import Keys
 from .peers import Peers
 from .sampler import has_several_machines
 from .script import Script

@@ -17,7 +17,7 @@ from .._samples import Sample
 if TYPE_CHECKING:
     from trl import GRPOTrainer
 
-    from ..._messages import PolicyDescription
+    from ..._protocol._messages import PolicyDescription
     from .width import Scores
 
 _PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1 and pad_to_multiple_of=None"

@@ -8,7 +8,7 @@ import json
 from collections.abc import Callable
 from typing import Any, ClassVar
 
-from ..._shared_loop import outside_of_loop
+from ..._guest._shared_loop import outside_of_loop
 from .generation import Generation
 from .internals import CASTS_ARGUMENTS, Internals
 

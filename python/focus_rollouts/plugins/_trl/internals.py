@@ -25,7 +25,7 @@ from trl.trainer.grpo_trainer import (
     use_adapter,
 )
 
-from ... import _attention
+from ..._models import _attention
 from .. import _releases
 from .width import Forward
 

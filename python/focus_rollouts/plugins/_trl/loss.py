@@ -12,8 +12,9 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from ... import _pictures, _pixels
-from ..._replay import trl_mask
+from ..._models import _pixels
+from ..._rows import _pictures
+from ..._rows._replay import trl_mask
 from .._jobfile import refuse
 from .._metrics import handing_over
 from .._player import Player

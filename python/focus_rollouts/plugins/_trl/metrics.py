@@ -7,7 +7,7 @@ import math
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ..._large import stored_info
+from ..._protocol._large import stored_info
 from ...groups import rollouts
 from ...row import Row, trainable
 from .._samples import counted_reward, sample_of

@@ -9,7 +9,7 @@ import numpy as np
 import torch
 from accelerate.utils import is_peft_model
 
-from ..._replay import trl_mask
+from ..._rows._replay import trl_mask
 from ...packing import pack
 from .. import _tree_attention
 from .._samples import Sample

@@ -17,8 +17,8 @@ from typing import Any, TypeVar
 
 from accelerate.utils import broadcast_object_list
 
-from ... import _caller
-from ..._wire import JobError
+from ..._protocol._wire import JobError
+from ..._running import _caller
 
 T = TypeVar("T")
 _QUESTION = "question"

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import torch
 from accelerate.utils import broadcast_object_list
 
-from ..._wire import JobError
+from ..._protocol._wire import JobError
 
 if TYPE_CHECKING:
     from accelerate import Accelerator

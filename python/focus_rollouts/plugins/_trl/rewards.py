@@ -14,8 +14,8 @@ import torch
 
 from ... import scoring
 from ..._episodes import asked_by, from_sample
-from ..._shared_loop import outside_of_loop
-from ..._warnings import warn
+from ..._guest._shared_loop import outside_of_loop
+from ..._protocol._warnings import warn
 from .episode import Episode
 from .generation import Generation, Record, tools_of
 from .internals import (

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from transformers.utils import get_json_schema
 
 from ..._episodes import asked_by
-from ..._wire import JobError
+from ..._protocol._wire import JobError
 from .._jobfile import JobFile
 from . import prompts
 from .advantages import EPS, mean, needs_batch, over_batch, set_advantage

@@ -18,7 +18,7 @@ from typing import Any
 
 import torch
 
-from ..._pixels import FOR_EACH_TOKEN
+from ..._models._pixels import FOR_EACH_TOKEN
 
 # The logprobs and entropies of the responses, and the load-balancing loss.
 Scores = tuple[torch.Tensor, torch.Tensor | None, torch.Tensor | None]

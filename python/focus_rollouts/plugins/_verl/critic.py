@@ -14,7 +14,7 @@ import transfer_queue as tq
 from tensordict import TensorDict
 from verl.utils.torch_functional import masked_whiten
 
-from ... import _gae
+from ..._rows import _gae
 
 if TYPE_CHECKING:
     from transfer_queue import KVBatchMeta

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from .named import Sets
+from ..named import Sets
 
 
 def for_slime(experts: NDArray[Any] | None, kept: Sets | None) -> dict[str, Any]:

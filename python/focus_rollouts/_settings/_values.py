@@ -17,7 +17,7 @@ from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ._wire import plain
+from .._protocol._wire import plain
 
 SCALARS = frozenset({str, int, bool, type(None)})
 """The types that JSON carries as they are."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from .row import Row
+from ..row import Row
 
 
 def _info(row: Row) -> dict[str, Any]:

@@ -21,12 +21,12 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, Protocol, TypeVar
 
-from ._guests import HEADER_DIGITS, Connection
-from ._keys import Keys
+from .._guest._guests import HEADER_DIGITS, Connection
+from .._guest._shared_loop import SharedLoop, in_object, outside_of_loop
+from .._guest._signals import Handlers
+from .._protocol._wire import JobError
+from .._settings._keys import Keys
 from ._polling import PausedLoop, readable_among
-from ._shared_loop import SharedLoop, in_object, outside_of_loop
-from ._signals import Handlers
-from ._wire import JobError
 
 T = TypeVar("T")
 Chore = Callable[[float], bool | None]

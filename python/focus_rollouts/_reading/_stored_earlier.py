@@ -8,7 +8,7 @@ from typing import NotRequired, TypedDict
 
 import pyarrow as pa
 
-from ._episodes import Json
+from .._episodes import Json
 
 MessagesOf = Callable[[int], list[Json]]  # by the number of a row
 

@@ -6,10 +6,10 @@ from collections.abc import Iterable
 from types import ModuleType
 from typing import Any
 
-from ._episodes import Json
+from .._episodes import Json
+from ..scoring import Episode, _text_of
 from ._errors import Error, Unplayed, errors_of, mistakes_of
 from ._stored_earlier import StoredRow
-from .scoring import Episode, _text_of
 
 _EXACT_IN_FLOAT = 2**53
 

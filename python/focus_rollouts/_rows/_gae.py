@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from .row import Row, trainable
+from ..row import Row, trainable
 
 # A critic replaces the baseline of these estimators. Any other has a signal of its own, which would vanish.
 _REPLACEABLE = ("critic", "chain.grpo", "chain.drgrpo", "chain.rloo")

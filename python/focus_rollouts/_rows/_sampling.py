@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ._large import stored_info
-from .row import Row
+from .._protocol._large import stored_info
+from ..row import Row
 
 Parameters = NDArray[np.void]
 """For each token: `temperature`, `top_p`, and `cutoff`, the highest probability that top-k or min-p can drop."""

@@ -13,14 +13,15 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _arguments, _guesses, _tasks, _wire
-from ._forms import ServedPolicy
-from .context import Trigger
-from .context._sections import is_built_in, section_of
+from .._forms import ServedPolicy
+from .._protocol import _wire
+from ..context import Trigger
+from ..context._sections import is_built_in, section_of
+from . import _arguments, _guesses, _tasks
 
 if TYPE_CHECKING:
-    from . import keys as _types
-    from ._lines import Line
+    from .. import keys as _types
+    from .._guest._lines import Line
 
     JobKeys = _types.JobKeys
 else:  # The generated types would slow the import down, and `typing.get_type_hints` only needs some value.
@@ -50,6 +51,9 @@ class Tools:
 
     functions: tuple[Any, ...]
     make: Any = None
+
+
+Tools.__module__ = "focus_rollouts._keys"  # the worker of each release knows the class by this name
 
 
 class Keys:

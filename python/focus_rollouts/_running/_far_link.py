@@ -6,11 +6,11 @@ import pickle
 from collections.abc import Mapping
 from typing import Any
 
+from .._guest._lines import VALUES
+from .._settings._keys import Keys
+from .._settings._tasks import Table
 from ._caller import Link
-from ._keys import Keys
-from ._lines import VALUES
 from ._polling import can_read
-from ._tasks import Table
 
 
 class FarLink(Link):

@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
-from .named import arrays
-from .row import Row
+from ..named import arrays
+from ..row import Row
 
 
 def taught(row: Row) -> dict[str, Any]:

@@ -11,10 +11,10 @@ from typing import cast
 
 import pyarrow as pa
 
-from ._episodes import Json, from_outline, messages_in
-from ._large import Resolver, Tasks, from_opened_run
+from .._episodes import Json, from_outline, messages_in
+from .._protocol._large import Resolver, Tasks, from_opened_run
+from ..scoring import Episode, TreeNode
 from ._stored_earlier import StoredRow, outline_of
-from .scoring import Episode, TreeNode
 
 _IDS = ("rollout_id", "group_id", "task_id")
 _COLUMNS = (*_IDS, "branch", "kind", "reward", "stop_reason", "truncated", "messages", "info", "span_context_version")

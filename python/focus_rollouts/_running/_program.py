@@ -14,12 +14,12 @@ import threading
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from .._protocol._wire import JobError, NoTasksLeft, request
 from . import _shield
 from ._caller import Link
-from ._wire import JobError, NoTasksLeft, request
 
 if TYPE_CHECKING:
-    from ._messages import JobAddress, JobDescription, JobFlags
+    from .._protocol._messages import JobAddress, JobDescription, JobFlags
 
 
 def find(program: str | os.PathLike[str] | None) -> str:

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Mapping
 
-from ._wire import JobError
+from .._protocol._wire import JobError
 
 _RESUME = (
     "leave it out: the same call with the same out= continues its run. "

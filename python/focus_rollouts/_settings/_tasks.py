@@ -24,8 +24,8 @@ from typing import IO, TYPE_CHECKING, Any
 
 import pyarrow as pa
 
+from .._protocol._wire import JobError
 from ._values import SCALARS, Column
-from ._wire import JobError
 
 if TYPE_CHECKING:
     from datasets import Dataset

@@ -16,9 +16,9 @@ import threading
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from .._protocol._wire import hangup
 from . import _caller
 from ._polling import readable_among
-from ._wire import hangup
 
 T = TypeVar("T")
 

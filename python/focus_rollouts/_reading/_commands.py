@@ -9,8 +9,8 @@ import subprocess
 import sys
 from collections.abc import Mapping
 
-from . import _program
-from ._wire import JobError
+from .._protocol._wire import JobError
+from .._running import _program
 
 _viewers: dict[pathlib.Path, tuple[subprocess.Popen[str], str]] = {}
 

@@ -7,7 +7,7 @@ import pathlib
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from ._episodes import Json
+from .._episodes import Json
 from ._stored_earlier import StoredRow
 
 _FAILED = "failed:"

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from ._pictures import Entries, decoded
-from .row import Row
+from .._rows._pictures import Entries, decoded
+from ..row import Row
 
 if TYPE_CHECKING:
     from transformers import ProcessorMixin

@@ -8,8 +8,8 @@ import re
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Self
 
-from ._wire import JobError, request
-from .row import Row
+from .._protocol._wire import JobError, request
+from ..row import Row
 
 if TYPE_CHECKING:
     from PIL.Image import Image

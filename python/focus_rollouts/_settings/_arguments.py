@@ -11,8 +11,8 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
+from .._protocol._wire import plain
 from ._values import Column
-from ._wire import plain
 
 Named = dict[str, Any]
 _STAND_IN = "<object "
