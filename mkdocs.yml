@@ -53,6 +53,7 @@ nav:
       - measurements.md
       - bench/*
       - CHANGELOG.md
+      - upgrading.md
       - "*"
 
 validation:
