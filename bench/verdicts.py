@@ -3,6 +3,7 @@
     python bench/verdicts.py OLD NEW
 
 It needs pytest. Each job has 8 rollouts of each task, and its time includes that of all sandboxes.
+For the table in README.md, OLD is a build of the commit f575072a.
 """
 
 import json
