@@ -25,28 +25,46 @@ var arrayType = arrow.StructOf(
 	arrow.Field{Name: "offsets", Type: listOf(i32)},
 )
 
-// arrays writes the columns teacher_logprobs and arrays.
-func (c *cursor) arrays(s *Sample) {
+// arrayEntry is an entry of the column `arrays`.
+type arrayEntry struct {
+	name, dtype    string
+	shape, offsets []int32
+	data           []byte
+}
+
+var arrayEncoders = bind(arrayType.Fields(), map[string]encoder[arrayEntry]{
+	"name":    func(c cell, e arrayEntry) { c.text(e.name) },
+	"dtype":   func(c cell, e arrayEntry) { c.text(e.dtype) },
+	"shape":   func(c cell, e arrayEntry) { c.int32s(e.shape) },
+	"data":    func(c cell, e arrayEntry) { c.bytes(e.data) },
+	"offsets": func(c cell, e arrayEntry) { c.int32s(e.offsets) },
+})
+
+var arrayDecoders = bind(arrayType.Fields(), map[string]decoder[arrayEntry]{
+	"name":    func(c *scan, e *arrayEntry) { e.name = c.text() },
+	"dtype":   func(c *scan, e *arrayEntry) { e.dtype = c.text() },
+	"shape":   func(c *scan, e *arrayEntry) { e.shape = c.int32s() },
+	"data":    func(c *scan, e *arrayEntry) { e.data = bytes.Clone(c.must().(*array.Binary).Value(c.row)) },
+	"offsets": func(c *scan, e *arrayEntry) { e.offsets = c.int32s() },
+})
+
+func (c cell) teacherLogprobs(s *Sample) {
 	teacher, _ := s.Arrays.Whole(rollout.ArrayTeacherLogprobs, s.Len())
-	c.floats(teacher.Floats())
+	c.floatsOrNull(teacher.Floats())
+}
+
+func (c cell) arrays(s *Sample) {
 	entries := c.list().(*array.StructBuilder)
 	for _, name := range s.Arrays.Names() {
 		if name == rollout.ArrayTeacherLogprobs {
 			continue // the teacher's logprobs have a column of their own
 		}
 		a, _ := s.Arrays.Whole(name, s.Len())
-		shape := shapeOf(a)
-		var offsets []int32
+		e := arrayEntry{name: name, dtype: string(a.Type), shape: shapeOf(a), data: a.Data}
 		if a.Ends != nil {
-			offsets = append([]int32{0}, a.Ends...)
+			e.offsets = append([]int32{0}, a.Ends...)
 		}
-		entries.Append(true)
-		f := &cursor{b: entries.FieldBuilder}
-		f.text(name)
-		f.text(string(a.Type))
-		f.int32s(shape)
-		f.next().(*array.BinaryBuilder).Append(a.Data)
-		f.int32s(offsets)
+		encodeEntry(entries, arrayEncoders, e)
 	}
 }
 
@@ -76,59 +94,56 @@ func shapeOf(a rollout.Array) []int32 {
 	return shape
 }
 
-// invalidRows is a number of rows that no array has, so withArray refuses the entry.
+// invalidRows is a number of rows that no array has, so addArray refuses the entry.
 const invalidRows = -1
 
-// arrays reads the columns teacher_logprobs and arrays of a row with n tokens.
-func (s *scan) arrays(n int) rollout.Arrays {
-	var out rollout.Arrays
-	if teacher := s.floatsOrNull(); teacher != nil {
-		out = s.withArray(out, rollout.FloatArray(rollout.ArrayTeacherLogprobs, 0, teacher), n, n)
-	}
-	values, from, to := s.list(s.must())
-	if from == to {
-		return out
-	}
-	entries := array.RecordFromStructArray(values.(*array.Struct), nil)
-	defer entries.Release()
-	for i := int(from); i < int(to) && s.err == nil; i++ {
-		f := &scan{rec: entries, row: i}
-		a := rollout.Array{Name: f.text(), Type: rollout.ElemType(f.text())}
-		rows := invalidRows
-		if shape := f.int32s(); len(shape) > 0 {
-			rows = int(shape[0])
-			for _, d := range shape[1:] {
-				a.Shape = append(a.Shape, int(d))
-			}
+// joinArrays makes the arrays of a sample from the columns teacher_logprobs and arrays.
+func (s *storedSample) joinArrays() error {
+	if s.teacherLogprobs != nil {
+		if err := s.addArray(rollout.FloatArray(rollout.ArrayTeacherLogprobs, 0, s.teacherLogprobs), s.Len()); err != nil {
+			return err
 		}
-		a.Data = bytes.Clone(f.must().(*array.Binary).Value(i))
-		// The file does not say which arrays cover the prompt too. They are the only arrays that lack a row for the
-		// last token.
-		a.Prompt = rows == n-1
-		if offsets := f.int32s(); len(offsets) > 0 {
-			a.Ends = offsets[1:]
-			if offsets[0] != 0 {
-				rows = invalidRows
-			}
-		}
-		s.err = f.err
-		out = s.withArray(out, a, rows, n)
 	}
-	return out
+	for _, e := range s.arrays {
+		if err := s.addArray(e.array(s.Len())); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// withArray appends an array that was read from a shard. It records an error unless the array has the stated number of
-// rows, and that number fits the n tokens.
-func (s *scan) withArray(to rollout.Arrays, a rollout.Array, rows, n int) rollout.Arrays {
-	err := a.Check()
-	if err == nil {
-		rowsFit := a.Len() == rows && (rows == n || a.Prompt)
-		if !rowsFit || slices.Contains(to.Names(), a.Name) {
-			err = fmt.Errorf("array %s is there twice, or has a wrong number of rows: %d for %d token_ids", a.Name, a.Len(), n)
+// array returns the array of an entry in a row with n tokens, and the number of rows that the entry states.
+func (e arrayEntry) array(n int) (rollout.Array, int) {
+	a := rollout.Array{Name: e.name, Type: rollout.ElemType(e.dtype), Data: e.data}
+	rows := invalidRows
+	if len(e.shape) > 0 {
+		rows = int(e.shape[0])
+		for _, d := range e.shape[1:] {
+			a.Shape = append(a.Shape, int(d))
 		}
 	}
-	if err != nil && s.err == nil {
-		s.err = fmt.Errorf("%w: %w", err, ErrLength)
+	// The file does not say which arrays cover the prompt too. They are the only arrays that lack a row for the
+	// last token.
+	a.Prompt = rows == n-1
+	if len(e.offsets) > 0 {
+		a.Ends = e.offsets[1:]
+		if e.offsets[0] != 0 {
+			rows = invalidRows
+		}
 	}
-	return append(to, a)
+	return a, rows
+}
+
+// addArray appends an array that was read from a shard. It returns an error unless the array has the stated number of
+// rows, and that number fits the tokens.
+func (s *storedSample) addArray(a rollout.Array, rows int) error {
+	if err := a.Check(); err != nil {
+		return fmt.Errorf("%w: %w", err, ErrLength)
+	}
+	rowsFit := a.Len() == rows && (rows == s.Len() || a.Prompt)
+	if !rowsFit || slices.Contains(s.Arrays.Names(), a.Name) {
+		return fmt.Errorf("array %s is there twice, or has a wrong number of rows: %d for %d token_ids: %w", a.Name, a.Len(), s.Len(), ErrLength)
+	}
+	s.Arrays = append(s.Arrays, a)
+	return nil
 }

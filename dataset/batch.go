@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 )
 
@@ -78,7 +77,7 @@ func (r *Run) readParts(s Shard, use func(*os.File) error) error {
 
 // rowsAt reads the rows of the record batches from from to to, and nothing else of the shard.
 // Rows for which read returns nil are left out.
-func rowsAt[R any](r *Run, s Shard, l layout, from, to int, read func(arrow.Record, int) (*R, error)) ([]*R, error) {
+func rowsAt[R any](r *Run, s Shard, l layout, from, to int, read batchReader[R]) ([]*R, error) {
 	var rows []*R
 	err := r.readParts(s, func(f *os.File) error {
 		head, err := l.Head.read(f)
@@ -95,8 +94,9 @@ func rowsAt[R any](r *Run, s Shard, l layout, from, to int, read func(arrow.Reco
 				if !rd.Next() {
 					return errors.Join(ErrDamaged, rd.Err())
 				}
+				readRow := read(rd.Record())
 				for i := range int(rd.Record().NumRows()) {
-					row, err := read(rd.Record(), i)
+					row, err := readRow(i)
 					if err != nil {
 						return fmt.Errorf("row %d of a batch: %w", i, err)
 					}

@@ -2,268 +2,206 @@ package dataset
 
 import (
 	"fmt"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
-	"github.com/goccy/go-json"
 
 	"focus/rollout"
 )
 
-// scan reads a row, column by column, in the order of the schema. It copies all
-// data unless it borrows, so the batch may be released.
-type scan struct {
-	rec     arrow.Record
-	at, row int
-	// borrows says that lists of numbers and JSON stay in the memory of the batch.
-	borrows bool
-	// err is the first null in a column that does not allow it.
-	err error
+// storedSample is a sample while it is read. The other fields are the columns that only make sense together.
+type storedSample struct {
+	*Sample
+	spanStart, spanNode, spanContextVersion []int32
+	spanKind, spanTag, spanVersion          []string
+	temperature, topP, minP                 *float64
+	topK                                    *int32
+	teacherLogprobs                         []float32
+	arrays                                  []arrayEntry
 }
 
-func (s *scan) next() arrow.Array {
-	s.at++
-	return s.rec.Column(s.at - 1)
+// sampleDecoders and nodeDecoders read the columns of schema.go. Their order does not matter.
+var sampleDecoders = map[string]decoder[storedSample]{
+	"sample_id":    func(c *scan, s *storedSample) { s.SampleID = rollout.SampleID(c.text()) },
+	rolloutColumn:  func(c *scan, s *storedSample) { s.RolloutID = rollout.RolloutID(c.text()) },
+	"group_id":     func(c *scan, s *storedSample) { s.GroupID = rollout.GroupID(c.text()) },
+	"task_id":      func(c *scan, s *storedSample) { s.TaskID = rollout.TaskID(c.text()) },
+	treeIDColumn:   func(c *scan, s *storedSample) { s.TreeID = rollout.TreeID(c.text()) },
+	"attempt":      func(c *scan, s *storedSample) { s.Attempt = c.int32() },
+	"row":          func(c *scan, s *storedSample) { s.Row = c.int32() },
+	"is_last_row":  func(c *scan, s *storedSample) { s.IsLastRow = c.flag() },
+	"kind":         func(c *scan, s *storedSample) { s.Kind = Kind(c.text()) },
+	"branch":       func(c *scan, s *storedSample) { s.Branch = c.int32s() },
+	"token_ids":    func(c *scan, s *storedSample) { s.TokenIDs = c.int32s() },
+	"sampled_mask": func(c *scan, s *storedSample) { s.SampledMask = c.int8s() },
+	"loss_mask":    func(c *scan, s *storedSample) { s.LossMask = c.int8s() },
+	"logprobs":     func(c *scan, s *storedSample) { s.Logprobs = c.floats() },
+	anchorColumn:   func(c *scan, s *storedSample) { s.AnchorLogprobs = c.floatsOrNull() },
+	"advantages":   func(c *scan, s *storedSample) { s.Advantages = c.floatsOrNull() },
+	"weights":      func(c *scan, s *storedSample) { s.Weights = c.floatsOrNull() },
+	"prompt_len":   func(c *scan, s *storedSample) { s.PromptLen = c.int32() },
+
+	"span_start":           func(c *scan, s *storedSample) { s.spanStart = c.int32s() },
+	"span_node":            func(c *scan, s *storedSample) { s.spanNode = c.int32s() },
+	"span_kind":            func(c *scan, s *storedSample) { s.spanKind = c.texts() },
+	"span_tag":             func(c *scan, s *storedSample) { s.spanTag = c.texts() },
+	"span_version":         func(c *scan, s *storedSample) { s.spanVersion = c.texts() },
+	"span_context_version": func(c *scan, s *storedSample) { s.spanContextVersion = c.int32s() },
+
+	"reward":           func(c *scan, s *storedSample) { s.Reward = c.floatOrNull() },
+	"reward_outcome":   func(c *scan, s *storedSample) { s.RewardOutcome = c.floatOrNull() },
+	"reward_step":      func(c *scan, s *storedSample) { s.RewardStep = c.floatOrNull() },
+	"return":           func(c *scan, s *storedSample) { s.Return = c.floatOrNull() },
+	"stop_reason":      func(c *scan, s *storedSample) { s.StopReason = rollout.StopReason(c.text()) },
+	"truncated":        func(c *scan, s *storedSample) { s.Truncated = c.flag() },
+	"exact":            func(c *scan, s *storedSample) { s.Exact = c.flag() },
+	"outcome_adaptive": func(c *scan, s *storedSample) { s.OutcomeAdaptive = c.flag() },
+	"valid":            func(c *scan, s *storedSample) { s.Valid = c.flag() },
+	trainedColumn:      func(c *scan, s *storedSample) { s.TrainedRollouts = c.int32() },
+
+	"temperature": func(c *scan, s *storedSample) { s.temperature = c.floatOrNull() },
+	"top_p":       func(c *scan, s *storedSample) { s.topP = c.floatOrNull() },
+	"top_k":       func(c *scan, s *storedSample) { s.topK = c.int32OrNull() },
+	"min_p":       func(c *scan, s *storedSample) { s.minP = c.floatOrNull() },
+
+	"seed":         func(c *scan, s *storedSample) { s.Seed = c.int64() },
+	messagesColumn: func(c *scan, s *storedSample) { s.Messages = c.json() },
+	toolsColumn:    func(c *scan, s *storedSample) { s.Tools = c.json() },
+	agentColumn:    func(c *scan, s *storedSample) { s.Agent = c.text() },
+	"given_turns":  func(c *scan, s *storedSample) { s.GivenTurns = c.int32() },
+	"arrays":       func(c *scan, s *storedSample) { s.arrays = decodeEntries(c, arrayDecoders) },
+	picturesColumn: func(c *scan, s *storedSample) { s.Pictures = decodeEntries(c, pictureDecoders) },
+
+	rollout.ArrayTeacherLogprobs: func(c *scan, s *storedSample) { s.teacherLogprobs = c.floatsOrNull() },
+	// storedSamples reads the text first, because its task decides whether the other columns are borrowed.
+	infoColumn: func(c *scan, _ *storedSample) { c.must() },
 }
 
-func (s *scan) must() arrow.Array {
-	a := s.next()
-	if a.IsNull(s.row) && s.err == nil {
-		s.err = fmt.Errorf("column %s is null: %w", s.rec.ColumnName(s.at-1), ErrLength)
-	}
-	return a
+var nodeDecoders = map[string]decoder[Node]{
+	"node":         func(c *scan, n *Node) { n.Node = c.int32() },
+	"parent":       func(c *scan, n *Node) { n.Parent = c.parent() },
+	treeColumn:     func(c *scan, n *Node) { n.Tree = rollout.TreeID(c.text()) },
+	"depth":        func(c *scan, n *Node) { n.Depth = c.int32() },
+	"ids":          func(c *scan, n *Node) { n.IDs = c.int32s() },
+	"visits":       func(c *scan, n *Node) { n.Visits = c.int32() },
+	"value":        func(c *scan, n *Node) { n.Value = c.floatOrNull() },
+	"prior":        func(c *scan, n *Node) { n.Prior = c.floatOrNull() },
+	"reward":       func(c *scan, n *Node) { n.Reward = c.floatOrNull() },
+	"proposal":     func(c *scan, n *Node) { n.Proposal = c.text() },
+	"allocator":    func(c *scan, n *Node) { n.Allocator = c.text() },
+	"pass":         func(c *scan, n *Node) { n.Pass = c.int32() },
+	"tokens":       func(c *scan, n *Node) { n.Tokens = c.int32() },
+	"turns":        func(c *scan, n *Node) { n.Turns = c.int32() },
+	"status":       func(c *scan, n *Node) { n.Status = c.text() },
+	"server":       func(c *scan, n *Node) { n.Server = c.text() },
+	"started":      func(c *scan, n *Node) { n.Started = c.instant() },
+	"generate_us":  func(c *scan, n *Node) { n.Generate = c.microseconds() },
+	"apply_us":     func(c *scan, n *Node) { n.Apply = c.microseconds() },
+	noteColumn:     func(c *scan, n *Node) { n.Note = c.text() },
+	picturesColumn: func(c *scan, n *Node) { n.Pictures = decodeEntries(c, pictureDecoders) },
 }
 
-func (s *scan) text() string { return strings.Clone(s.must().(*array.String).Value(s.row)) }
-func (s *scan) int32() int32 { return s.must().(*array.Int32).Value(s.row) }
-func (s *scan) int64() int64 { return s.must().(*array.Int64).Value(s.row) }
-
-// flag reads a column with 0 or 1.
-func (s *scan) flag() bool {
-	v := s.must().(*array.Int8).Value(s.row)
-	if v != 0 && v != 1 && s.err == nil {
-		s.err = fmt.Errorf("column %s is %d, want 0 or 1: %w", s.rec.ColumnName(s.at-1), v, ErrMask)
-	}
-	return v == 1
-}
-
-func (s *scan) floatOrNull() *float64 {
-	a := s.next().(*array.Float64)
-	if a.IsNull(s.row) {
-		return nil
-	}
-	v := a.Value(s.row)
-	return &v
-}
-
-func (s *scan) list(a arrow.Array) (arrow.Array, int64, int64) {
-	l := a.(*array.List)
-	if l.ListValues().NullN() > 0 && s.err == nil {
-		s.err = fmt.Errorf("column %s has a null in a list: %w", s.rec.ColumnName(s.at-1), ErrLength)
-	}
-	from, to := l.ValueOffsets(s.row)
-	return l.ListValues(), from, to
-}
-
-// keep returns a part of the batch for a row.
-func keep[T any](s *scan, values []T) []T {
-	if s.borrows {
-		return slices.Clip(values)
-	}
-	return slices.Clone(values)
-}
-
-func (s *scan) int32s() []int32 {
-	a, from, to := s.list(s.must())
-	return keep(s, a.(*array.Int32).Int32Values()[from:to])
-}
-
-func (s *scan) int8s() []int8 {
-	a, from, to := s.list(s.must())
-	return keep(s, a.(*array.Int8).Int8Values()[from:to])
-}
-
-func (s *scan) texts() []string {
-	a, from, to := s.list(s.must())
-	out := make([]string, 0, to-from)
-	for i := from; i < to; i++ {
-		out = append(out, strings.Clone(a.(*array.String).Value(int(i))))
-	}
-	return out
-}
-
-func (s *scan) floats() []float32 { return s.float32s(s.must()) }
-
-func (s *scan) floatsOrNull() []float32 {
-	a := s.next()
-	if a.IsNull(s.row) {
-		return nil
-	}
-	return s.float32s(a)
-}
-
-// has reports whether the next column has this name. Older formats do not have all columns.
-func (s *scan) has(name string) bool {
-	return s.at < int(s.rec.NumCols()) && s.rec.ColumnName(s.at) == name
-}
-
-func (s *scan) anchor() []float32 {
-	if !s.has(anchorColumn) {
-		return nil
-	}
-	return s.floatsOrNull()
-}
-
-func (s *scan) trainedRollouts() int32 {
-	if !s.has(trainedColumn) {
-		return -1
-	}
-	return s.int32()
-}
-
-func (s *scan) float32s(a arrow.Array) []float32 {
-	values, from, to := s.list(a)
-	if from == to {
-		return []float32{} // nil would be null
-	}
-	return keep(s, values.(*array.Float32).Float32Values()[from:to])
-}
-
-func (r *Run) readSample(rec arrow.Record, row int) (*Sample, error) {
-	s, err := r.sampleOf(&scan{rec: rec, row: row})
-	if err != nil {
-		return nil, err
-	}
-	if s.task != nil {
-		if s.Info.Task, err = s.task.whole(); err != nil {
+// readSamples is the [batchReader] of samples.
+func (r *Run) readSamples(rec arrow.Record) rowReader[Sample] {
+	read := r.storedSamples(&scan{rec: rec})
+	return func(row int) (*Sample, error) {
+		s, err := read(row)
+		if err != nil {
 			return nil, err
 		}
-	}
-	if s.Info.Task.Large != nil {
-		return nil, fmt.Errorf("info: task.large is not in the form that focus writes: %w", ErrText)
-	}
-	return r.withPictures(s), nil
-}
-
-// sampleOf reads a row whose task still has its references.
-func (r *Run) sampleOf(c *scan) (*Sample, error) {
-	info := c.rec.Column(c.rec.Schema().FieldIndices(infoColumn)[0]).(*array.String).Value(c.row)
-	task, err := r.tasks.read(info)
-	if err != nil {
-		return nil, err
-	}
-	// A borrowed row keeps its batch, and the rows of a tree would keep every copy of a large task.
-	c.borrows = c.borrows && task == nil
-	s := &Sample{
-		task: task,
-
-		SampleID: rollout.SampleID(c.text()), RolloutID: rollout.RolloutID(c.text()), GroupID: rollout.GroupID(c.text()),
-		TaskID: rollout.TaskID(c.text()), TreeID: rollout.TreeID(c.text()),
-		Attempt: c.int32(), Row: c.int32(), IsLastRow: c.flag(), Kind: Kind(c.text()), Branch: c.int32s(),
-		TokenIDs: c.int32s(), SampledMask: c.int8s(), LossMask: c.int8s(), Logprobs: c.floats(), AnchorLogprobs: c.anchor(),
-		Advantages: c.floatsOrNull(), Weights: c.floatsOrNull(), PromptLen: c.int32(),
-		Spans:  c.spans(),
-		Reward: c.floatOrNull(), RewardOutcome: c.floatOrNull(), RewardStep: c.floatOrNull(), Return: c.floatOrNull(),
-		StopReason: rollout.StopReason(c.text()), Truncated: c.flag(), Exact: c.flag(), OutcomeAdaptive: c.flag(), Valid: c.flag(),
-		TrainedRollouts: c.trainedRollouts(), Sampling: c.sampling(), Seed: c.int64(), Messages: c.json(),
-	}
-	if c.has(toolsColumn) {
-		s.Tools = c.json()
-	} else {
-		s.Messages = rewritten(s.Messages, encodeMessages)
-	}
-	c.must() // info
-	if c.has(agentColumn) {
-		s.Agent, s.GivenTurns, s.Arrays = c.text(), c.int32(), c.arrays(s.Len())
-	}
-	s.Pictures = c.pictures(s.Len())
-	if c.err != nil {
-		return nil, c.err
-	}
-	if err := s.decodeInfo(info); err != nil {
-		return nil, fmt.Errorf("info: %w: %w", err, ErrText)
-	}
-	return s, nil
-}
-
-func (s *scan) spans() []Span {
-	start, node, kind, tag, version, contextVersion := s.int32s(), s.int32s(), s.texts(), s.texts(), s.texts(), s.int32s()
-	n := len(start)
-	if len(node) != n || len(kind) != n || len(tag) != n || len(version) != n || len(contextVersion) != n {
-		if s.err == nil {
-			s.err = fmt.Errorf("the span columns have different lengths: %w", ErrSpan)
+		if s.task != nil {
+			if s.Info.Task, err = s.task.whole(); err != nil {
+				return nil, err
+			}
 		}
+		if s.Info.Task.Large != nil {
+			return nil, fmt.Errorf("info: task.large is not in the form that focus writes: %w", ErrText)
+		}
+		return r.withPictures(s), nil
+	}
+}
+
+// storedSamples reads rows whose task still has its references.
+func (r *Run) storedSamples(c *scan) rowReader[Sample] {
+	bound := bind(c.rec.Schema().Fields(), sampleDecoders)
+	infos := textColumn(c.rec, infoColumn)
+	hasTools := c.rec.Schema().HasField(toolsColumn)
+	var s storedSample
+	return func(row int) (*Sample, error) {
+		info := infos.Value(row)
+		task, err := r.tasks.read(info)
+		if err != nil {
+			return nil, err
+		}
+		// A borrowed row keeps its batch, and the rows of a tree would keep every copy of a large task.
+		c.borrows = c.borrows && task == nil
+		// TrainedRollouts stays -1 in the formats that lack the column.
+		s = storedSample{Sample: &Sample{task: task, TrainedRollouts: -1}}
+		if err := decodeRow(c, bound, row, &s); err != nil {
+			return nil, err
+		}
+		if err := s.join(); err != nil {
+			return nil, err
+		}
+		if !hasTools {
+			s.Messages = rewritten(s.Messages, encodeMessages)
+		}
+		if err := s.decodeInfo(info); err != nil {
+			return nil, fmt.Errorf("info: %w: %w", err, ErrText)
+		}
+		return s.Sample, nil
+	}
+}
+
+// join sets and checks the fields of the sample that depend on several columns.
+func (s *storedSample) join() error {
+	if err := s.joinSpans(); err != nil {
+		return err
+	}
+	if err := s.joinSampling(); err != nil {
+		return err
+	}
+	if err := s.joinArrays(); err != nil {
+		return err
+	}
+	return checkStoredPictures(s.Pictures, s.Len())
+}
+
+func (s *storedSample) joinSpans() error {
+	n := len(s.spanStart)
+	if len(s.spanNode) != n || len(s.spanKind) != n || len(s.spanTag) != n || len(s.spanVersion) != n || len(s.spanContextVersion) != n {
+		return fmt.Errorf("the span columns have different lengths: %w", ErrSpan)
+	}
+	s.Spans = make([]Span, n)
+	for i := range s.Spans {
+		s.Spans[i] = Span{
+			Start: s.spanStart[i], Node: s.spanNode[i], Kind: rollout.PieceKind(s.spanKind[i]), Tag: rollout.Tag(s.spanTag[i]),
+			Version: rollout.PolicyVersion(s.spanVersion[i]), ContextVersion: s.spanContextVersion[i],
+		}
+	}
+	return nil
+}
+
+func (s *storedSample) joinSampling() error {
+	if s.temperature == nil && s.topP == nil && s.topK == nil && s.minP == nil {
 		return nil
 	}
-	out := make([]Span, n)
-	for i := range out {
-		out[i] = Span{
-			Start: start[i], Node: node[i], Kind: rollout.PieceKind(kind[i]), Tag: rollout.Tag(tag[i]),
-			Version: rollout.PolicyVersion(version[i]), ContextVersion: contextVersion[i],
+	if s.temperature == nil || s.topP == nil || s.topK == nil || s.minP == nil {
+		return fmt.Errorf("temperature, top_p, top_k and min_p must all be null or all be set: %w", ErrIdentity)
+	}
+	s.Sampling = &Sampling{Temperature: *s.temperature, TopP: *s.topP, TopK: *s.topK, MinP: *s.minP}
+	return nil
+}
+
+// readNodes is the [batchReader] of nodes.
+func readNodes(rec arrow.Record) rowReader[Node] { return storedNodes(&scan{rec: rec}) }
+
+func storedNodes(c *scan) rowReader[Node] {
+	bound := bind(c.rec.Schema().Fields(), nodeDecoders)
+	return func(row int) (*Node, error) {
+		n := new(Node)
+		if err := decodeRow(c, bound, row, n); err != nil {
+			return nil, err
 		}
+		return n, checkStoredPictures(n.Pictures, len(n.IDs))
 	}
-	return out
-}
-
-func (s *scan) sampling() *Sampling {
-	temperature, topP := s.floatOrNull(), s.floatOrNull()
-	topK := s.next().(*array.Int32)
-	minP := s.floatOrNull()
-	if temperature == nil || topP == nil || topK.IsNull(s.row) || minP == nil {
-		if (temperature != nil || topP != nil || topK.IsValid(s.row) || minP != nil) && s.err == nil {
-			s.err = fmt.Errorf("temperature, top_p, top_k and min_p must all be null or all be set: %w", ErrIdentity)
-		}
-		return nil
-	}
-	return &Sampling{Temperature: *temperature, TopP: *topP, TopK: topK.Value(s.row), MinP: *minP}
-}
-
-func (s *scan) json() json.RawMessage {
-	a := s.next().(*array.String)
-	if a.IsNull(s.row) {
-		return nil
-	}
-	if a.ValueLen(s.row) == 0 {
-		return json.RawMessage{} // nil would be null
-	}
-	from := a.ValueOffset(s.row) - a.ValueOffset(0)
-	return keep(s, a.ValueBytes()[from:][:a.ValueLen(s.row)])
-}
-
-func readNode(rec arrow.Record, row int) (*Node, error) {
-	return nodeOf(&scan{rec: rec, row: row})
-}
-
-func nodeOf(c *scan) (*Node, error) {
-	n := &Node{
-		Node: c.int32(), Parent: c.parent(), Tree: rollout.TreeID(c.text()), Depth: c.int32(), IDs: c.int32s(),
-		Visits: c.int32(), Value: c.floatOrNull(), Prior: c.floatOrNull(), Reward: c.floatOrNull(),
-		Proposal: c.text(), Allocator: c.text(), Pass: c.int32(), Tokens: c.int32(), Turns: c.int32(),
-		Status: c.text(), Server: c.text(), Started: c.instant(),
-		Generate: time.Duration(c.int64()) * time.Microsecond, Apply: time.Duration(c.int64()) * time.Microsecond,
-	}
-	if c.has(noteColumn) {
-		n.Note = c.text()
-	}
-	n.Pictures = c.pictures(len(n.IDs))
-	return n, c.err
-}
-
-func (s *scan) parent() int32 {
-	a := s.next().(*array.Int32)
-	if a.IsNull(s.row) {
-		return NoParent
-	}
-	return a.Value(s.row)
-}
-
-func (s *scan) instant() time.Time {
-	a := s.next().(*array.Timestamp)
-	if a.IsNull(s.row) {
-		return time.Time{}
-	}
-	return time.UnixMicro(int64(a.Value(s.row))).UTC()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,7 +18,7 @@ var update = flag.Bool("update", false, "write the golden run of this format ver
 
 // goldenDir has a run in the current format. A new format gets its own folder,
 // and this one stays.
-const goldenDir = "testdata/v5"
+var goldenDir = fmt.Sprintf("testdata/v%d", FormatVersion)
 
 // The rows of a fixed group give exactly the bytes of the golden files, and
 // these verify.
@@ -128,7 +129,7 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 	into := t.TempDir()
 	require.NoError(t, os.CopyFS(into, os.DirFS(old)))
 	_, err := Resume(config(t, into))
-	require.ErrorContains(t, err, "has format 1, and this focus writes 5")
+	require.ErrorContains(t, err, fmt.Sprintf("has format 1, and this focus writes %d", FormatVersion))
 	require.Equal(t, shardFiles(t, old), shardFiles(t, into))
 
 	// One run must not have files of two formats.

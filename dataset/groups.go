@@ -39,7 +39,7 @@ func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 		for _, s := range r.Manifest.Shards[min(max(0, skip-r.Manifest.Deleted), len(r.Manifest.Shards)):] {
 			t, pair, _ := s.parse()
 			if t == tableSamples {
-				for row, err := range rowsIn(r, t, s, r.readSample) {
+				for row, err := range rowsIn(r, t, s, r.readSamples) {
 					if errors.Is(err, ErrDeleted) {
 						lost = pair
 						break
@@ -52,7 +52,7 @@ func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 				}
 				continue
 			}
-			for row, err := range rowsIn(r, tableNodes, s, readNode) {
+			for row, err := range rowsIn(r, tableNodes, s, readNodes) {
 				if lost == pair || errors.Is(err, ErrDeleted) {
 					g = newGroupLines()
 					break

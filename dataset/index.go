@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"focus/rollout"
 )
@@ -201,12 +200,12 @@ func (r *Run) Index(p Pair) (*Part, error) {
 	}
 	var err error
 	if p.Nodes != nil {
-		if b.at.Nodes, err = scanShard(r, tableNodes, *p.Nodes, readNode, b.node); err != nil {
+		if b.at.Nodes, err = scanShard(r, tableNodes, *p.Nodes, readNodes, b.node); err != nil {
 			return nil, err
 		}
 	}
 	if p.Samples != nil {
-		if b.at.Samples, err = scanShard(r, tableSamples, *p.Samples, r.readSample, b.sample); err != nil {
+		if b.at.Samples, err = scanShard(r, tableSamples, *p.Samples, r.readSamples, b.sample); err != nil {
 			return nil, err
 		}
 	}
@@ -307,19 +306,17 @@ func (r *Run) Search(p *Part, text string) iter.Seq2[Hit, error] {
 		last := -1
 		for batch := range p.at.Samples.Batches {
 			searched := last + 1
-			found, err := rowsAt(r, *p.Pair.Samples, p.at.Samples, batch, batch+1, func(rec arrow.Record, row int) (*int, error) {
-				ids, ok := rec.Column(rolloutColumn).(*array.String)
-				column := rec.Schema().FieldIndices("messages")
-				if !ok || len(column) != 1 {
-					return nil, ErrDamaged
+			found, err := rowsAt(r, *p.Pair.Samples, p.at.Samples, batch, batch+1, func(rec arrow.Record) rowReader[int] {
+				ids, messages := textColumn(rec, rolloutColumn), textColumn(rec, messagesColumn)
+				return func(row int) (*int, error) {
+					at := index[ids.Value(row)]
+					searched = at + 1
+					if at != last && messages.IsValid(row) && strings.Contains(messages.Value(row), needle) {
+						last = at
+						return &at, nil
+					}
+					return nil, nil
 				}
-				at := index[ids.Value(row)]
-				searched = at + 1
-				if text, ok := rec.Column(column[0]).(*array.String); ok && at != last && text.IsValid(row) && strings.Contains(text.Value(row), needle) {
-					last = at
-					return &at, nil
-				}
-				return nil, nil
 			})
 			if err != nil {
 				yield(Hit{}, err)

@@ -8,9 +8,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
-
 	"focus/internal/turn/content"
 	"focus/rollout"
 )
@@ -62,16 +59,10 @@ func (r *Run) Rollout(prefix string) ([]*Sample, error) {
 	return r.rowsOf(in, at, row)
 }
 
-// readRollout is [Run.readSample] for the rows of a rollout. It returns nil for all
+// readRollout is [Run.readSamples] for the rows of a rollout. It returns nil for all
 // others.
-func (r *Run) readRollout(id rollout.RolloutID) func(arrow.Record, int) (*Sample, error) {
-	return func(rec arrow.Record, row int) (*Sample, error) {
-		ids, ok := rec.Column(rolloutColumn).(*array.String)
-		if ok && ids.Value(row) != string(id) {
-			return nil, nil
-		}
-		return r.readSample(rec, row)
-	}
+func (r *Run) readRollout(id rollout.RolloutID) batchReader[Sample] {
+	return rowsWhere(rolloutColumn, string(id), r.readSamples)
 }
 
 // WriteText prints a rollout for a person: turns, tool calls, rewards and

@@ -12,7 +12,7 @@ import (
 // of JSON. It is "repeat", which is also the meaning of "", or "once".
 //
 // With "repeat", each row has these values in its column `info`. With "once", each value is a file in the folder
-// columns/, named by its hash, and the run has format 6. A [Run] gives whole tasks in both cases.
+// columns/, named by its hash, and the format is one higher. A [Run] gives whole tasks in both cases.
 type LargeColumns string
 
 const (
@@ -31,7 +31,7 @@ func (l LargeColumns) Validate() error {
 // Format returns the format version of a new run with this setting.
 func (l LargeColumns) Format() int {
 	if l == largeOnce {
-		return formatOnce
+		return newestFormat
 	}
 	return FormatVersion
 }
@@ -39,10 +39,7 @@ func (l LargeColumns) Format() int {
 // checkResumed returns an error if a resumed run has another output.large_columns than it began with. The digest covers
 // a value that is stored once by its hash, so it would depend on the moment of the change.
 func (l LargeColumns) checkResumed(m Manifest) error {
-	began := largeRepeated
-	if m.Format == formatOnce {
-		began = largeOnce
-	}
+	began := storageOf(m.Format)
 	if (began == largeOnce) == (l == largeOnce) {
 		return nil
 	}

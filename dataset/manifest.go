@@ -89,7 +89,7 @@ func parseManifest(data []byte) (Manifest, error) {
 	// The format comes first, because a newer one can have fields that are unknown here.
 	var head struct{ Format int }
 	if json.Unmarshal(data, &head) == nil && !readable(head.Format) {
-		return Manifest{}, fmt.Errorf("it has format %d, and this focus reads %d to %d: use the focus that wrote it", head.Format, oldestFormat, formatOnce)
+		return Manifest{}, fmt.Errorf("it has format %d, and this focus reads %d to %d: use the focus that wrote it", head.Format, oldestFormat, newestFormat)
 	}
 	var m Manifest
 	dec := json.NewDecoder(bytes.NewReader(data))

@@ -99,7 +99,7 @@ func readMetadata(s *arrow.Schema, t table) (Metadata, error) {
 	get := func(key string) string { v, _ := md.GetValue(key); return v }
 	format := formatOf(s)
 	if !readable(format) {
-		return Metadata{}, fmt.Errorf("format version is %q, this focus reads %d to %d", get(keyFormat), oldestFormat, formatOnce)
+		return Metadata{}, fmt.Errorf("format version is %q, this focus reads %d to %d", get(keyFormat), oldestFormat, newestFormat)
 	}
 	if v := get(keyTable); v != string(t) {
 		return Metadata{}, fmt.Errorf("file holds %q, want %q", v, t)
@@ -128,9 +128,6 @@ func formatOf(s *arrow.Schema) int {
 	}
 	return n
 }
-
-// readable reports whether this package can read a format.
-func readable(format int) bool { return format >= oldestFormat && format <= formatOnce }
 
 func raw(s string) json.RawMessage {
 	if s == "" {

@@ -77,7 +77,7 @@ func (w *Writer) recallFiles(p Pair) (bytes int64, err error) {
 func (w *Writer) filesInRows(p Pair) ([]string, error) {
 	run := &Run{Dir: w.cfg.Dir, Manifest: w.manifest, mem: w.cfg.mem}
 	named := map[string]bool{}
-	withReferences := func(rec arrow.Record, row int) (*Sample, error) { return run.sampleOf(&scan{rec: rec, row: row}) }
+	withReferences := func(rec arrow.Record) rowReader[Sample] { return run.storedSamples(&scan{rec: rec}) }
 	var errs []error
 	if p.Samples != nil {
 		_, err := scanShard(run, tableSamples, *p.Samples, withReferences, func(_ int, s *Sample) error {
@@ -96,7 +96,7 @@ func (w *Writer) filesInRows(p Pair) ([]string, error) {
 		errs = append(errs, err)
 	}
 	if p.Nodes != nil {
-		_, err := scanShard(run, tableNodes, *p.Nodes, readNode, func(_ int, n *Node) error {
+		_, err := scanShard(run, tableNodes, *p.Nodes, readNodes, func(_ int, n *Node) error {
 			for _, span := range n.Pictures {
 				named[span.SHA256] = true
 			}

@@ -26,9 +26,9 @@ type pair struct {
 }
 
 func (p *pair) walk() error {
-	p.lentNodes.decode = nodeOf
+	p.lentNodes.decode = storedNodes
 	defer p.lentNodes.close()
-	p.lentSamples.decode = p.v.run.sampleOf
+	p.lentSamples.decode = p.v.run.storedSamples
 	defer p.lentSamples.close()
 	nextNode, stopNodes := iter.Pull2(p.nodes())
 	defer stopNodes()

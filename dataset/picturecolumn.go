@@ -19,40 +19,36 @@ var pictureType = arrow.StructOf(
 // pictureBytes is the size in bytes of one entry of the column `pictures` in an Arrow batch.
 const pictureBytes = 4 + 64 + 4*4
 
-func (c *cursor) pictures(spans []PictureSpan) {
+var pictureEncoders = bind(pictureType.Fields(), map[string]encoder[PictureSpan]{
+	"sha256": func(c cell, p PictureSpan) { c.text(p.SHA256) },
+	"start":  func(c cell, p PictureSpan) { c.int32(p.Start) },
+	"length": func(c cell, p PictureSpan) { c.int32(p.Length) },
+	"width":  func(c cell, p PictureSpan) { c.int32(p.Width) },
+	"height": func(c cell, p PictureSpan) { c.int32(p.Height) },
+})
+
+var pictureDecoders = bind(pictureType.Fields(), map[string]decoder[PictureSpan]{
+	"sha256": func(c *scan, p *PictureSpan) { p.SHA256 = c.text() },
+	"start":  func(c *scan, p *PictureSpan) { p.Start = c.int32() },
+	"length": func(c *scan, p *PictureSpan) { p.Length = c.int32() },
+	"width":  func(c *scan, p *PictureSpan) { p.Width = c.int32() },
+	"height": func(c *scan, p *PictureSpan) { p.Height = c.int32() },
+})
+
+func (c cell) pictures(spans []PictureSpan) {
 	entries := c.list().(*array.StructBuilder)
 	for _, p := range spans {
-		entries.Append(true)
-		f := &cursor{b: entries.FieldBuilder}
-		f.text(p.SHA256)
-		for _, v := range []int32{p.Start, p.Length, p.Width, p.Height} {
-			f.int32(v)
-		}
+		encodeEntry(entries, pictureEncoders, p)
 	}
 }
 
-// pictures reads the column `pictures` of a row with n token ids. Older formats do not have that column.
-func (s *scan) pictures(n int) []PictureSpan {
-	if !s.has(picturesColumn) {
-		return nil
+// checkStoredPictures checks the pictures of a row with n token ids as soon as it is read, because the readers of a row
+// slice its ids at their positions.
+func checkStoredPictures(spans []PictureSpan, n int) error {
+	if err := checkPictureSpans(spans, n); err != nil {
+		return fmt.Errorf("%w: %w", err, ErrPicture)
 	}
-	values, from, to := s.list(s.must())
-	if from == to {
-		return nil
-	}
-	entries := array.RecordFromStructArray(values.(*array.Struct), nil)
-	defer entries.Release()
-	var out []PictureSpan
-	for i := int(from); i < int(to) && s.err == nil; i++ {
-		f := &scan{rec: entries, row: i}
-		out = append(out, PictureSpan{SHA256: f.text(), Start: f.int32(), Length: f.int32(), Width: f.int32(), Height: f.int32()})
-		s.err = f.err
-	}
-	// Check the positions now, because the readers of a row slice its token ids at them.
-	if err := checkPictureSpans(out, n); err != nil && s.err == nil {
-		s.err = fmt.Errorf("%w: %w", err, ErrPicture)
-	}
-	return out
+	return nil
 }
 
 // pictures adds the column `pictures` to the hash of a row. A row without pictures keeps the hash that it has in format

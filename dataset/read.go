@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 	"github.com/apache/arrow/go/v17/arrow/memory"
 )
@@ -43,13 +42,13 @@ func Read(dir string) (*Run, error) {
 // Samples iterates over the rows of all samples shards, in the order of the
 // files. It stops after an error.
 func (r *Run) Samples() iter.Seq2[*Sample, error] {
-	return rowsOf(r, tableSamples, r.readSample)
+	return rowsOf(r, tableSamples, r.readSamples)
 }
 
 // Nodes iterates over the rows of all nodes shards, in the order of the files.
 // It stops after an error.
 func (r *Run) Nodes() iter.Seq2[*Node, error] {
-	return rowsOf(r, tableNodes, readNode)
+	return rowsOf(r, tableNodes, readNodes)
 }
 
 // Metadata returns the metadata of the first file.
@@ -79,7 +78,7 @@ func (r *Run) shards(t table) []Shard {
 	return out
 }
 
-func rowsOf[R any](r *Run, t table, read func(arrow.Record, int) (*R, error)) iter.Seq2[*R, error] {
+func rowsOf[R any](r *Run, t table, read batchReader[R]) iter.Seq2[*R, error] {
 	return func(yield func(*R, error) bool) {
 		for _, s := range r.shards(t) {
 			for row, err := range rowsIn(r, t, s, read) {
@@ -95,7 +94,7 @@ func rowsOf[R any](r *Run, t table, read func(arrow.Record, int) (*R, error)) it
 var errStop = errors.New("stop")
 
 // rowsIn iterates over the rows of one shard.
-func rowsIn[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R, error)) iter.Seq2[*R, error] {
+func rowsIn[R any](r *Run, t table, s Shard, read batchReader[R]) iter.Seq2[*R, error] {
 	return func(yield func(*R, error) bool) {
 		_, err := scanShard(r, t, s, read, func(_ int, row *R) error {
 			if !yield(row, nil) {
@@ -111,7 +110,7 @@ func rowsIn[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R, e
 
 // scanShard checks a file, passes each row to visit, with the number of its record
 // batch, and returns where the batches are.
-func scanShard[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R, error), visit func(batch int, row *R) error) (layout, error) {
+func scanShard[R any](r *Run, t table, s Shard, read batchReader[R], visit func(batch int, row *R) error) (layout, error) {
 	var out layout
 	err := r.openShard(s, func(rd *ipc.Reader, at *meter) error {
 		md, err := readMetadata(rd.Schema(), t)
@@ -129,8 +128,9 @@ func scanShard[R any](r *Run, t table, s Shard, read func(arrow.Record, int) (*R
 		for rd.Next() {
 			out.Batches = append(out.Batches, at.cut())
 			rec := rd.Record()
+			readRow := read(rec)
 			for i := range int(rec.NumRows()) {
-				row, err := read(rec, i)
+				row, err := readRow(i)
 				if s.lostFileWith(r.Dir, err) {
 					return ErrDeleted
 				}

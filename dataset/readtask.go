@@ -117,7 +117,7 @@ func (p *pair) checkLargeValues(t treeRows) {
 			continue
 		}
 		checked = s.task
-		if s.task == nil || p.v.run.Manifest.Format < formatOnce {
+		if s.task == nil || storageOf(p.v.run.Manifest.Format) != largeOnce {
 			p.v.problem(p.samplesShard.Name, p.rowOf[s], ErrText.Error(), "info has task.large in a form or a format in which focus does not write it")
 		} else if _, err := s.task.whole(); p.samplesShard.lostFileWith(p.v.run.Dir, err) {
 			p.v.unread = true

@@ -56,7 +56,7 @@ func treesOf(cfg Config, m Manifest, p Pair) ([]string, error) {
 	}
 	run := &Run{Dir: cfg.Dir, Manifest: m, mem: cfg.mem}
 	found := map[string]bool{}
-	_, err := scanShard(run, tableNodes, *p.Nodes, readNode, func(_ int, n *Node) error {
+	_, err := scanShard(run, tableNodes, *p.Nodes, readNodes, func(_ int, n *Node) error {
 		found[string(n.Tree)] = true
 		return nil
 	})

@@ -8,36 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// FormatVersion is written to every file, unless [LargeColumns] needs format 6.
-// Readers accept these formats:
-//
-//	1  the first
-//	2  samples have anchor_logprobs; it is null in files without the column
-//	3  samples have trained_rollouts and tools, and the tool calls in messages have the form
-//	   that chat templates read. [Sample] describes what readers see of older files
-//	4  samples have agent, given_turns, teacher_logprobs and arrays, and nodes have note. The
-//	   digest covers every byte of a list
-//	5  samples, nodes and messages have pictures
-//	6  the task in info can have references to large values
-const FormatVersion = 5
-
-const (
-	oldestFormat = 1
-	// formatOnce is the newest format. Only runs that store large values once have it, so older readers still read the others.
-	formatOnce = 6
-	// oldestResumed is the oldest format in which a run goes on. It keeps that format, and so gets
-	// the digest that it would have got without the interruption.
-	oldestResumed = 3
-)
-
-// since has the first format of each column that the oldest format does not
-// have.
-var since = map[string]int{
-	anchorColumn: 2, trainedColumn: 3, toolsColumn: 3,
-	agentColumn: 4, "given_turns": 4, rollout.ArrayTeacherLogprobs: 4, "arrays": 4, noteColumn: 4,
-	picturesColumn: 5,
-}
-
+// Names of the columns that other files of this package look for.
 const (
 	anchorColumn   = "anchor_logprobs"
 	trainedColumn  = "trained_rollouts"
@@ -46,13 +17,10 @@ const (
 	infoColumn     = "info"
 	noteColumn     = "note"
 	picturesColumn = "pictures"
-)
-
-// Indexes of rollout_id and tree_id in sampleColumns, and of tree in nodeColumns.
-const (
-	rolloutColumn = 1
-	treeIDColumn  = 4
-	treeColumn    = 2
+	messagesColumn = "messages"
+	rolloutColumn  = "rollout_id"
+	treeIDColumn   = "tree_id"
+	treeColumn     = "tree"
 )
 
 // listOf is a plain list, which all readers create by default. Its elements are
@@ -69,11 +37,11 @@ var (
 		// sample_id: hash of rollout_id and row.
 		{Name: "sample_id", Type: text},
 		// rollout_id: the same for all rows of a rollout.
-		{Name: "rollout_id", Type: text},
+		{Name: rolloutColumn, Type: text},
 		// group_id: the same for all rollouts that are compared with each other.
 		{Name: "group_id", Type: text},
 		{Name: "task_id", Type: text},
-		{Name: "tree_id", Type: text},
+		{Name: treeIDColumn, Type: text},
 		// attempt: number of tries of this rollout, from 1. Not in the digest.
 		{Name: "attempt", Type: i32},
 		// row: position among the rows of the rollout, from 0. is_last_row: 0 or
@@ -141,12 +109,12 @@ var (
 		{Name: "seed", Type: i64},
 		// messages: the conversation as a JSON list, as chat templates read it;
 		// null = no longer known.
-		{Name: "messages", Type: text, Nullable: true},
+		{Name: messagesColumn, Type: text, Nullable: true},
 		// tools: the tools of the model as a JSON list, as chat templates read it;
 		// null = none, or messages is null.
 		{Name: toolsColumn, Type: text, Nullable: true},
 		// info: JSON object, see Info.
-		{Name: "info", Type: text},
+		{Name: infoColumn, Type: text},
 		// agent: who took the turns, if the rollout has several agents; empty for the main one.
 		{Name: agentColumn, Type: text},
 		// given_turns: how many turns of the rollout were given and not sampled.
@@ -163,7 +131,7 @@ var (
 		// parent: null at the root.
 		{Name: "parent", Type: i32, Nullable: true},
 		// tree: the tree_id of samples.
-		{Name: "tree", Type: text},
+		{Name: treeColumn, Type: text},
 		{Name: "depth", Type: i32},
 		// ids: the tokens that the edge added, see Node.
 		{Name: "ids", Type: listOf(i32)},

@@ -26,6 +26,9 @@ type shardFile struct {
 	out    *bufio.Writer
 	stream *ipc.Writer
 	batch  *array.RecordBuilder
+	// Only the encoders of the shard's table are set.
+	sampleEncoders []encoder[sampleRow]
+	nodeEncoders   []encoder[*Node]
 	// pending is the estimated size of the open batch, and pendingRows its
 	// number of rows.
 	pending     int
@@ -68,6 +71,9 @@ func createShard(cfg Config, t table, number int) (*shardFile, error) {
 	s.batch = array.NewRecordBuilder(cfg.mem, schema)
 	if t == tableSamples {
 		s.shard.Kinds = map[Kind]int{}
+		s.sampleEncoders = bind(schema.Fields(), sampleEncoders)
+	} else {
+		s.nodeEncoders = bind(schema.Fields(), nodeEncoders)
 	}
 	return s, nil
 }
@@ -89,7 +95,7 @@ func (s *shardFile) addSample(row *Sample, info infoJSON) error {
 	if err := s.room(row.bytes(info)); err != nil {
 		return err
 	}
-	appendSample(s.batch, row, info)
+	encodeRow(s.batch.Field, s.sampleEncoders, sampleRow{row, info})
 	s.shard.Kinds[row.Kind]++
 	return nil
 }
@@ -98,7 +104,7 @@ func (s *shardFile) addNode(row *Node) error {
 	if err := s.room(row.bytes()); err != nil {
 		return err
 	}
-	appendNode(s.batch, row)
+	encodeRow(s.batch.Field, s.nodeEncoders, row)
 	return nil
 }
 

@@ -21,7 +21,9 @@ const endOfStream = 8
 
 // Encode returns rows as one record batch. [Stream] can then send them without copying.
 func Encode(rows []*Sample) (Encoded, error) {
-	schema := arrow.NewSchema(tableSamples.columns(FormatVersion), nil)
+	fields := tableSamples.columns(FormatVersion)
+	bound := bind(fields, sampleEncoders)
+	schema := arrow.NewSchema(fields, nil)
 	batch := array.NewRecordBuilder(recycled, schema)
 	defer batch.Release()
 	size := 0
@@ -36,7 +38,7 @@ func Encode(rows []*Sample) (Encoded, error) {
 		if size > math.MaxInt32 {
 			return nil, fmt.Errorf("the rows of task %s take more than 2 GiB", s.TaskID)
 		}
-		appendSample(batch, s, info)
+		encodeRow(batch.Field, bound, sampleRow{s, info})
 	}
 	record := batch.NewRecord()
 	defer record.Release()

@@ -6,9 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
-
 	"focus/internal/text/figures"
 	"focus/rollout"
 )
@@ -179,12 +176,7 @@ func (r *Run) nodesOf(p *Part, tree int) ([]*Node, error) {
 		to = int(p.Trees[tree+1].Batch) + 1
 	}
 	id := p.Trees[tree].ID
-	return rowsAt(r, *p.Pair.Nodes, p.at.Nodes, int(p.Trees[tree].Batch), to, func(rec arrow.Record, row int) (*Node, error) {
-		if ids, ok := rec.Column(treeColumn).(*array.String); ok && ids.Value(row) != string(id) {
-			return nil, nil
-		}
-		return readNode(rec, row)
-	})
+	return rowsAt(r, *p.Pair.Nodes, p.at.Nodes, int(p.Trees[tree].Batch), to, rowsWhere(treeColumn, string(id), readNodes))
 }
 
 // TreeRows returns the rows of all rollouts of tree i of a part.
@@ -203,12 +195,7 @@ func (r *Run) TreeRows(p *Part, tree int) ([]*Sample, error) {
 	}
 	first, last := p.at.batches(from, to)
 	id := p.Trees[tree].ID
-	return rowsAt(r, *p.Pair.Samples, p.at.Samples, first, last, func(rec arrow.Record, row int) (*Sample, error) {
-		if ids, ok := rec.Column(treeIDColumn).(*array.String); ok && ids.Value(row) != string(id) {
-			return nil, nil
-		}
-		return r.readSample(rec, row)
-	})
+	return rowsAt(r, *p.Pair.Samples, p.at.Samples, first, last, rowsWhere(treeIDColumn, string(id), r.readSamples))
 }
 
 func viewOf(n *Node) *NodeView {

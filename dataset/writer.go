@@ -140,7 +140,7 @@ func (w *Writer) Write(r Rows) error {
 		return err
 	}
 	pictures := r.Pictures()
-	encoder := infoEncoder{cuts: w.cfg.format == formatOnce}
+	encoder := infoEncoder{cuts: storageOf(w.cfg.format) == largeOnce}
 	infos, err := w.admit(r, pictures, &encoder)
 	if err != nil {
 		return err

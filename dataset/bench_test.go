@@ -1,0 +1,60 @@
+package dataset
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// BenchmarkShortRows has rows of a few tokens, so that the cost of each column counts most.
+func BenchmarkShortRows(b *testing.B) {
+	var groups []Rows
+	for i := range 100 {
+		for j, tree := range []func(string) Tree{simple, branched, folded, withArrays} {
+			groups = append(groups, build(b, tree(fmt.Sprint(i, "-", j))))
+		}
+	}
+	write := func(b *testing.B) string {
+		dir := b.TempDir()
+		w, err := Create(Config{Dir: dir, Metadata: metadata(), FS: fastFS{}})
+		require.NoError(b, err)
+		for _, g := range groups {
+			require.NoError(b, w.Write(g))
+		}
+		require.NoError(b, w.Close())
+		return dir
+	}
+	run, err := Read(write(b))
+	require.NoError(b, err)
+	b.Run("write", func(b *testing.B) {
+		for b.Loop() {
+			write(b)
+		}
+	})
+	b.Run("encode", func(b *testing.B) {
+		for b.Loop() {
+			for _, g := range groups {
+				_, err := Encode(g.Samples)
+				require.NoError(b, err)
+			}
+		}
+	})
+	b.Run("read", func(b *testing.B) {
+		for b.Loop() {
+			for _, err := range run.Samples() {
+				require.NoError(b, err)
+			}
+			for _, err := range run.Nodes() {
+				require.NoError(b, err)
+			}
+		}
+	})
+	b.Run("verify", func(b *testing.B) {
+		for b.Loop() {
+			report, err := Verify(run.Dir)
+			require.NoError(b, err)
+			require.Empty(b, report.Problems)
+		}
+	})
+}
