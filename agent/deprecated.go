@@ -6,7 +6,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Keep the [Config] that you gave to [New].
 func (a *Agent) Context() contexts.Manager { return a.cfg.Context }

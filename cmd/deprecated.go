@@ -6,7 +6,7 @@ import (
 	"focus/internal/config"
 )
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [RegisterCompactor], which builds the trigger.
 func TriggerOf(r *Registry, d job.Deps, s config.Section) (contexts.Trigger, error) {

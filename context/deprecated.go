@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Leave the option at zero to get its default.
 const (

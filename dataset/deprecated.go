@@ -7,7 +7,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [Sampling].
 type Law = Sampling

@@ -1,6 +1,6 @@
 package parser
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [Named] with "apertus".
 func Apertus() Parser { return apertus() }

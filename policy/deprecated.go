@@ -6,7 +6,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [Abilities.Continue]. focus does not look for this interface.
 type Continuer interface {

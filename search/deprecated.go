@@ -1,6 +1,6 @@
 package search
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [Sampling]. Its field Params had the name Sampling.
 type Law = Sampling

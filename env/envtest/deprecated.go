@@ -5,7 +5,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [env.Abilities.Tools].
 func (e *Sessions) Tools() []rollout.ToolSchema { return e.Abilities().Tools }

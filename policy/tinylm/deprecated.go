@@ -2,7 +2,7 @@ package tinylm
 
 import "focus/policy"
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [policy.Abilities.Description].
 func (p *Policy) Describe() policy.Description { return p.Abilities().Description }

@@ -1,6 +1,6 @@
 package credit
 
-// This file keeps names of earlier releases. See CHANGELOG.md.
+// This file keeps names of earlier releases. See docs/upgrading.md.
 
 // Deprecated: Use [Tree]. Its field Task had the name Prompt.
 type Forest = Tree
