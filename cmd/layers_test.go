@@ -3,8 +3,10 @@ package cmd
 import (
 	"bytes"
 	"encoding/json"
+	"os"
 	"os/exec"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -18,7 +20,11 @@ import (
 // not import each other. A package belongs to the longest folder here that holds it.
 var layers = [][]string{
 	{"rollout", "examples", "docs"}, // the last two only hold files for the program
-	{"internal"},
+	{"internal/host", "internal/text", "internal/turn"},
+	{"internal/fault"},
+	{"internal/client", "internal/config", "internal/resume", "internal/task"},
+	{"internal/sandbox"},
+	{"internal/testkit"},
 	{"python"},
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
@@ -51,8 +57,42 @@ func TestTheLayersHaveNoException(t *testing.T) {
 	for _, folder := range slices.Concat(layers...) {
 		top, _, nested := strings.Cut(folder, "/")
 		isProgram := top == "cmd" || top == "examples"
-		assert.True(t, !nested || isProgram, "%s has a layer of its own: move it, or what it imports", folder)
+		isGroup := path.Dir(folder) == "internal"
+		assert.True(t, !nested || isProgram || isGroup, "%s has a layer of its own: move it, or what it imports", folder)
 	}
+}
+
+// A reader finds a group by its name, so there are few of them. Each says which others it may import.
+func TestEachGroupSaysWhatItMayImport(t *testing.T) {
+	rule := regexp.MustCompile(`Of the groups beside it, it may import (.*)\.`)
+	for parent, most := range map[string]int{"internal": 12, "cmd/internal": 9} {
+		groups, err := os.ReadDir("../" + parent)
+		require.NoError(t, err)
+		assert.LessOrEqual(t, len(groups), most, "put the new folder of %s into a group", parent)
+		for _, group := range groups {
+			folder := path.Join(parent, group.Name())
+			own, layer := layerOf(folder)
+			require.Equal(t, folder, own, "%s has no layer", folder)
+			var below []string
+			for _, other := range slices.Concat(layers[:layer]...) {
+				if path.Dir(other) == parent {
+					below = append(below, path.Base(other))
+				}
+			}
+			readme, err := os.ReadFile("../" + folder + "/README.md")
+			require.NoError(t, err)
+			stated := rule.FindSubmatch(readme)
+			require.NotNil(t, stated, "the README of %s has no sentence %q", folder, rule)
+			assert.ElementsMatch(t, below, inBackticks(string(stated[1])), "the README of %s", folder)
+		}
+	}
+}
+
+func inBackticks(text string) (words []string) {
+	for _, match := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(text, -1) {
+		words = append(words, match[1])
+	}
+	return words
 }
 
 // goPackage is what go list says about a package.
@@ -118,7 +158,9 @@ func TestInternalHasOnlyWhatSeveralFoldersUse(t *testing.T) {
 		}
 	}
 	for pkg := range all {
-		if strings.HasPrefix(pkg, "internal/") && strings.Count(pkg, "/") <= 2 && !strings.HasPrefix(pkg, "internal/sandbox/") && !slices.Contains(users[pkg], "internal") {
+		group, _ := layerOf(pkg)
+		isPartOfSandbox := strings.HasPrefix(pkg, "internal/sandbox/")
+		if path.Dir(group) == "internal" && !isPartOfSandbox && !slices.Contains(users[pkg], "internal") {
 			assert.Greater(t, len(users[pkg]), 1, "only %v uses %s: move it to the folder's own internal", users[pkg], pkg)
 		}
 	}
