@@ -6,7 +6,7 @@ import (
 	"io/fs"
 )
 
-//go:embed concepts.md tutorial.md measurements.md development.md upgrading.md guides/*.md reference/*.md
+//go:embed *.md guides/*.md reference/*.md
 var pages embed.FS
 
 // Pages returns the Markdown files for the program focus. Their names and contents can change in any release.
