@@ -3,6 +3,7 @@ package dataset
 import (
 	"math"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"focus/rollout"
@@ -95,8 +96,7 @@ func checkNode(n, parent *Node, say say) {
 // failedStatus reports whether a rollout that ended with this status must have
 // no reward.
 func failedStatus(s string) bool {
-	const failed = string(rollout.StopFailed)
-	return s == string(rollout.StopCancelled) || s == failed || len(s) > len(failed) && s[:len(failed)+1] == failed+":"
+	return !rollout.StopReason(s).Scored() || strings.HasPrefix(s, statusFailed(""))
 }
 
 // checkRollout checks that the rows of a rollout belong together.

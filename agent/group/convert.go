@@ -111,8 +111,9 @@ func leftOut(n *search.Node, credits *credit.Credit) string {
 		return dataset.InvalidPruned
 	case n.Failure != nil || !n.State.Done():
 		return ""
-	case n.State.Reason() == rollout.StopPictureToken:
-		return dataset.InvalidPictureToken
+	case isOnlyScored(n.State.Reason()):
+		// The row names the stop reason, spelled as in [dataset.InvalidPictureToken].
+		return strings.ReplaceAll(string(n.State.Reason()), "_", "-")
 	case credits.Nodes[n.ID].Masked:
 		return dataset.InvalidOverlong
 	case credits.Dropped:
@@ -197,8 +198,11 @@ func (c Converter) setReward(leaf *credit.Node, end rollout.State) {
 func (c Converter) shares() returns.Shares { return returns.Shares{Judged: c.Judged} }
 
 // Compared reports whether a node is the end of a rollout whose reward counts for the advantages of its group. A
-// rollout that has failed or was pruned does not count. Nor does a rollout that has sampled an image token, because it
-// is not trained: with the rewards 1, 1 and its 0, the other two would both be pushed up.
+// rollout that has failed or was pruned does not count. Nor does a rollout that is scored but not trained, such as one
+// that has sampled an image token: with the rewards 1, 1 and its 0, the other two would both be pushed up.
 func Compared(n *search.Node) bool {
-	return n.Failure == nil && n.State.Done() && !n.Pruned && n.State.Reason() != rollout.StopPictureToken
+	return n.Failure == nil && n.State.Done() && !n.Pruned && !isOnlyScored(n.State.Reason())
 }
+
+// isOnlyScored reports whether a rollout with this reason has a reward, but is not trained.
+func isOnlyScored(why rollout.StopReason) bool { return why.Scored() && !why.Trained() }

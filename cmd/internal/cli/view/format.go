@@ -214,7 +214,7 @@ type outcome struct{ Mark, Class, Words string }
 
 func mark(e dataset.Entry) outcome {
 	switch {
-	case e.Stop == rollout.StopFailed || e.Stop == rollout.StopCancelled:
+	case !e.Stop.Scored():
 		return outcome{"!", "failed", string(e.Stop)}
 	case !e.Scored:
 		return outcome{"?", "none", "no reward"}
