@@ -104,6 +104,8 @@
 //     replies, unless it sets [Result].Again. None of them sees a reply before its last segment,
 //     unless its [Schedule] asks for that.
 //  14. A reply that a manager keeps as it is keeps its sampled ids. One that it edits is rendered anew.
+//  15. Each built-in manager is declared once, in builtin.go: what its literal becomes, and whether it only appends
+//     between two compactions. A type that embeds one does not inherit this declaration.
 //
 // The package does not choose where search branches, and it does not play rollouts.
 // Packages search and agent do that.

@@ -20,11 +20,9 @@ func (m unusable) CheckPolicy(policy.Policy) error { return m.why }
 // there, because the wrapper gives their calls to the literal itself, which has none.
 func asWrapped(m Manager) Manager {
 	made := asConstructed(m)
-	switch made.(type) {
-	case *ContextTools, *Workspace:
-		if made != m {
-			return unusable{why: fmt.Errorf("the wrapped context manager %T is a literal, which has no tools: make it with its constructor", m)}
-		}
+	_, hasTools := made.(Schemer)
+	if hasTools && declarationOf(m).construct != nil && made != m {
+		return unusable{why: fmt.Errorf("the wrapped context manager %T is a literal, which has no tools: make it with its constructor", m)}
 	}
 	return made
 }
@@ -35,23 +33,8 @@ func asConstructed(m Manager) Manager {
 	if v := reflect.ValueOf(m); v.Kind() == reflect.Pointer && v.IsNil() && isBuiltIn(v.Type().Elem()) {
 		return unusable{why: fmt.Errorf("the context manager is a nil %T: check the error of its constructor", m)}
 	}
-	switch m := m.(type) {
-	case Summarize:
-		return m.constructed()
-	case *Summarize:
-		return m.constructed()
-	case MaskObservations:
-		return m.constructed()
-	case *MaskObservations:
-		return m.constructed()
-	case PrefixSummary:
-		return &m
-	case *ContextTools:
-		return m.constructed()
-	case Workspace:
-		return m.constructed()
-	case *Workspace:
-		return m.constructed()
+	if construct := declarationOf(m).construct; construct != nil {
+		return construct(m)
 	}
 	return m
 }
@@ -73,6 +56,9 @@ func (m *MaskObservations) constructed() *MaskObservations {
 	made, _ := NewMaskObservations(MaskConfig{Trigger: m.Trigger})
 	return made
 }
+
+// constructed returns m itself, because its constructor only checks the options.
+func (m *PrefixSummary) constructed() *PrefixSummary { return m }
 
 func (m *ContextTools) constructed() *ContextTools {
 	if m.operations != nil {
