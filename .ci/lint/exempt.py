@@ -14,8 +14,10 @@ import sys
 import textwrap
 
 SETTINGS = pathlib.Path(".golangci.yml")
-HEADING = "    paths:\n"
-ENTRY = re.compile(r"      - \^([\w/-]+)/\(([\w|]+)\)\\\.go\$")
+# The list is one regular expression. YAML joins the lines of a quoted string that end in a backslash.
+HEADING = '        path: "^(\\\n'
+ENTRY = re.compile(r"          \|([\w/-]+)/\(([\w|]+)\)\\")
+ENDING = '          )[.]go$"\n'
 WIDTH = 120
 
 
@@ -35,7 +37,7 @@ def entries_for(files: set[str]) -> str:
         names[str(path.parent)].append(path.stem)
     entries = ""
     for folder in sorted(names):
-        entry = f"      - ^{folder}/({{}})\\.go$\n"
+        entry = f"          |{folder}/({{}})\\\n"
         for line in textwrap.wrap(" ".join(names[folder]), WIDTH - len(entry)):
             entries += entry.format(line.replace(" ", "|"))
     return entries
@@ -48,7 +50,7 @@ def renames(commit: str) -> list[list[str]]:
 
 
 def main(action: str, commit: str = "") -> None:
-    settings, _, entries = SETTINGS.read_text().partition(HEADING)
+    settings, _, entries = SETTINGS.read_text().removesuffix(ENDING).partition(HEADING)
     exempt = listed(entries)
     gone = {name for name in exempt if not pathlib.Path(name).exists()}
     if action == "update":
@@ -56,7 +58,7 @@ def main(action: str, commit: str = "") -> None:
             if old in gone:
                 gone.add(new)
         kept = {name for name in exempt | gone if pathlib.Path(name).exists()}
-        SETTINGS.write_text(settings + HEADING + entries_for(kept))
+        SETTINGS.write_text(settings + HEADING + entries_for(kept) + ENDING)
     elif gone:
         sys.exit(f"{SETTINGS} exempts files that are gone; run `.ci/generate`: {' '.join(sorted(gone))}")
 

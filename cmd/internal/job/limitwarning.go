@@ -136,8 +136,11 @@ func (s *Source) subAgentWarning(t *tally.Tally, ofSource string) string {
 		cure = "Raise `steps` of `ask`"
 	case rollout.StopContextFull:
 		cure = "Nothing folds inside a sub-agent: give it a smaller task, or lower env.limits.result_bytes"
-	default:
+	case rollout.StopMaxTokens, rollout.StopFoldStuck, rollout.StopTimeLimit:
 		cure = strings.Join(append([]string{"Raise `max_tokens` of `ask`"}, tokenBudgets(s.Plan.Config.Agent)...), " or ")
+	case rollout.StopAnswered, rollout.StopEnvDone, rollout.StopParseFailures, rollout.StopFoldFailed, rollout.StopRefused,
+		rollout.StopPictureToken, rollout.StopProgramFailed, rollout.StopLot, rollout.StopCancelled, rollout.StopFailed:
+		// These are no limits.
 	}
 	cure = cmp.Or(t.Limits.SubAgentCalls.Advice(), cure)
 	return fmt.Sprintf("%d of %d sub-agents%s ended at the limit %s, without a whole answer. %s", t.SubAgents[limit], t.SubAgentCount(), ofSource, limit, cure)

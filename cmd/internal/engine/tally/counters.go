@@ -152,6 +152,10 @@ func cutInFold(s rollout.State) bool {
 		return s.Truncated && (s.CutReplies() == 0 || s.Last().Finish == rollout.FinishLength)
 	case rollout.StopFoldStuck, rollout.StopContextFull:
 		return s.Compactions > 0 && s.CompactedAt == s.Len()
+	case rollout.StopAnswered, rollout.StopEnvDone, rollout.StopMaxSteps, rollout.StopMaxTokens, rollout.StopParseFailures,
+		rollout.StopRefused, rollout.StopPictureToken, rollout.StopTimeLimit, rollout.StopProgramFailed, rollout.StopLot,
+		rollout.StopCancelled, rollout.StopFailed:
+		// These say nothing about the size of a fold.
 	}
 	return false
 }

@@ -132,6 +132,11 @@ func (l Limits) Cure(limit rollout.StopReason) string {
 		return "Let `context` keep less after a fold"
 	case rollout.StopTimeLimit:
 		return "Raise the limit that the warning time-limit names"
+	case rollout.StopMaxTokens:
+		// Its cure is below. That also fits cut replies, after which a rollout can end for any reason.
+	case rollout.StopAnswered, rollout.StopEnvDone, rollout.StopParseFailures, rollout.StopFoldFailed, rollout.StopRefused,
+		rollout.StopPictureToken, rollout.StopProgramFailed, rollout.StopLot, rollout.StopCancelled, rollout.StopFailed:
+		// These are no limits.
 	}
 	return "Raise agent.max_tokens, or agent.max_rollout_tokens or agent.max_response_tokens if the job has them"
 }
