@@ -25,7 +25,7 @@ func (m AppendOnly) CheckPolicy(p policy.Policy) error {
 		return nil
 	}
 	if !p.Abilities().ExactTokens {
-		return fmt.Errorf("context: continue a reply, as segments and continuation do: %w; choose a token-id policy such as server or tinylm", policy.ErrInexact)
+		return fmt.Errorf("context: continue a reply, as segments and continuation do: %w; choose a token-id policy such as server or local", policy.ErrInexact)
 	}
 	return nil
 }

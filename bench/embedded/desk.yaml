@@ -2,7 +2,7 @@
 name: agent
 tasks: {path: desk.jsonl, columns: {prompt: prompt}}
 env: ../../examples/agent/env.py
-policy: {kind: tinylm, model: ibm-granite/granite-4.0-350m}
+policy: {kind: local, model: ibm-granite/granite-4.0-350m}
 context:
   kind: summarize
   guided: true

@@ -119,7 +119,7 @@ def write_job(args: argparse.Namespace) -> Path:
     job = {
         "tasks": {"path": "tasks.jsonl", "columns": {"prompt": "prompt"}},
         "env": str(env),
-        "policy": {"kind": "tinylm", "model": args.model, "engine": {"workers": 1}},
+        "policy": {"kind": "local", "model": args.model, "engine": {"workers": 1}},
         "sampling": {"temperature": 0.3},
         "agent": {"max_steps": 4, "max_tokens": 64, "stop": ["</tool_call>"], "final_answer": False},
         "search": {"kind": "group", "size": 1},

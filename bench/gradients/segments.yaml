@@ -2,6 +2,6 @@
 seed: 1
 tasks: {path: segments.jsonl, prefill: true, system: Add.}
 reward: segments.py
-policy: {kind: tinylm, model: HuggingFaceTB/SmolLM2-135M-Instruct}
+policy: {kind: local, model: HuggingFaceTB/SmolLM2-135M-Instruct}
 context: {kind: segments, tokens: 1}
 agent: {max_steps: 3}

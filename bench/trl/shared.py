@@ -97,7 +97,7 @@ def main() -> None:
     parser.add_argument("--model", default="HuggingFaceTB/SmolLM2-135M-Instruct")
     parser.add_argument("--local-engine", action="store_true", help="focus samples with it, and not with transformers")
     options = parser.parse_args()
-    ours = measure(FocusTrainer, options.model, set={"policy.kind": "tinylm"} if options.local_engine else {})
+    ours = measure(FocusTrainer, options.model, set={"policy.kind": "local"} if options.local_engine else {})
     print(f"FocusTrainer: {ours.seconds:.1f} CPU seconds", flush=True)
     theirs = measure(Replaying, options.model, ours.replies)
     print(f"GRPOTrainer: {theirs.seconds:.1f} CPU seconds")

@@ -4,7 +4,7 @@
 name: agent
 tasks: {path: tasks.jsonl, columns: {prompt: prompt}} # `reset` gets the other columns
 env: env.py
-policy: {kind: tinylm, model: ibm-granite/granite-4.0-350m}
+policy: {kind: local, model: ibm-granite/granite-4.0-350m}
 context:
   kind: summarize
   guided: true # for a model that was not trained to write notes

@@ -33,7 +33,7 @@ def write_job(path: pathlib.Path, pairs: list[tuple[int, int]]) -> pathlib.Path:
     path.write_text(f"""\
 tasks: {{path: {json.dumps(str(tasks.resolve()))}}}
 reward: exact
-policy: {{kind: tinylm}}
+policy: {{kind: local}}
 search: {{kind: group, size: 8}}
 agent: {{max_tokens: 3}}
 """)

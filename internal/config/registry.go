@@ -90,6 +90,8 @@ type kind[D, T any] struct {
 	build    func(D, any) (T, error)
 	// note is the value of [RegisterNoted], or nil.
 	note any
+	// sameAs is the kind for which this one is a second name, or ""; see [RegisterSecondName].
+	sameAs string
 }
 
 // Register adds a kind to a registry. C is its configuration: a struct with yaml tags and,
@@ -105,6 +107,13 @@ func Register[C, D, T any](r *Registry[D, T], name, doc string, build func(D, C)
 func RegisterDefaults[C, D, T any](r *Registry[D, T], name, doc string, defaults C, build func(D, C) (T, error)) {
 	if r.kinds == nil {
 		r.kinds = map[string]kind[D, T]{}
+	}
+	// A second name keeps the kind that is replaced here, so the two names now mean different kinds.
+	for other, k := range r.kinds {
+		if k.sameAs == name {
+			k.sameAs = ""
+			r.kinds[other] = k
+		}
 	}
 	r.kinds[name] = kind[D, T]{doc: doc, defaults: defaults, build: func(d D, c any) (T, error) { return build(d, c.(C)) }}
 }

@@ -35,7 +35,7 @@
 //
 // # Arithmetic
 //
-// The kind tinylm of a job and focus serve use fused multiply-add for a model with at least 2^24 weights in its layers.
+// The kind local of a job and focus serve use fused multiply-add for a model with at least 2^24 weights in its layers.
 // A processor without that instruction emulates it exactly, and slowly. A smaller model rounds each product, which is
 // fast on any processor. So does a model that your own Go code loads, since its stored runs depend on those bits.
 //

@@ -88,13 +88,13 @@ func NewPolicy(c PolicyConfig) (*Policy, error) {
 	if c.Model != "" {
 		folder := cmp.Or(c.Folder, c.Model)
 		if _, err := os.Stat(folder); err != nil {
-			return nil, fmt.Errorf("tinylm checkpoint %s: %w; give its folder, or name it under `policy` in a job's keys, which downloads it", c.Model, err)
+			return nil, fmt.Errorf("checkpoint %s: %w; give its folder, or name it under `policy` in a job's keys, which downloads it", c.Model, err)
 		}
 		dir, name = os.DirFS(folder), c.Model
 	}
 	p, err := newPolicy(dir, c)
 	if err != nil {
-		return nil, fmt.Errorf("tinylm checkpoint %s: %w", name, err)
+		return nil, fmt.Errorf("checkpoint %s: %w", name, err)
 	}
 	p.name = name
 	return p, nil

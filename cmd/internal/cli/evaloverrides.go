@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/job"
+	"focus/internal/config"
 	"focus/internal/fault/notice"
 )
 
@@ -22,7 +23,7 @@ func (e *evaluation) checkOverrides(r *job.Registry, file string, o evalOptions)
 	if err := errors.Join(errRunning, errAsked); err != nil {
 		return err
 	}
-	if running.Kind != asked.Kind || !bytes.Equal(runningKeys, askedKeys) {
+	if !config.SameKind(&r.Policies, running, asked) || !bytes.Equal(runningKeys, askedKeys) {
 		return errors.New("set: policy cannot change, because evaluate uses the policy of the running job. " +
 			"Load another checkpoint with update_weights, or start another Job")
 	}

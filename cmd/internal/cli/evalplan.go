@@ -105,8 +105,8 @@ func (o evalOptions) plan(r *job.Registry, file, model string) (*evaluation, err
 		e.choices = append(e.choices, j.choose(r, plan, i, o.count))
 	}
 	if model != "" {
-		if c.Policy.Kind != "tinylm" {
-			return nil, fmt.Errorf("--model: the policy of the job is %s, whose server has the model: load the new weights there and leave out --model, or add --set policy=tinylm", c.Policy.Kind)
+		if !usesLocalEngine(r, c.Policy) {
+			return nil, fmt.Errorf("--model: the policy of the job is %s, whose server has the model: load the new weights there and leave out --model, or add --set policy=local", c.Policy.Kind)
 		}
 		j.add("policy.model=%q", model)
 	}
@@ -187,4 +187,10 @@ func (j *evalJob) choose(r *job.Registry, plan *job.Plan, i, count int) choice {
 		j.add("seed=%d", c.Seed+otherSeed)
 	}
 	return out
+}
+
+// usesLocalEngine reports whether a policy computes in the process of its job. A Go program may have put its own wrapper
+// of the engine under the name tinylm, and such a kind has no description.
+func usesLocalEngine(r *job.Registry, policy config.Section) bool {
+	return job.KindOf(&r.Policies, policy).Embedded || policy.Kind == "tinylm"
 }

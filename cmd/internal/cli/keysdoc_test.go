@@ -160,12 +160,12 @@ var ordinaryKeys = []struct{ key, heading string }{
 var keysOrder = []string{
 	"tasks", "reward", "env", "policy", "parser", "sampling", "agent", "search", "credit", "context", "trigger",
 	"player", "teacher", "value", "mix", "run", "python", "sandbox", "output",
-	"reward: `python`", "env: `python`", "env: `terminal`", "env: `openenv`", "policy: `server`", "policy: `tinylm`",
+	"reward: `python`", "env: `python`", "env: `terminal`", "env: `openenv`", "policy: `server`", "policy: `local`",
 }
 
 // advancedKeys has patterns of headings, and of keys as HEADING/KEY. A key below an advanced one needs no pattern.
 var advancedKeys = []string{
-	"policy: `server`/echo_*", "policy: `server`/backoff*", "policy: `server`/cache_salt", "policy: `tinylm`/engine", "policy: `vllm`",
+	"policy: `server`/echo_*", "policy: `server`/backoff*", "policy: `server`/cache_salt", "policy: `local`/engine", "policy: `vllm`",
 	"output/output.batch_*", "output/output.shard_mib",
 	"env: `calculator`", "env: `countdown`", "env: `notes`", // the toy environments of the embedded model
 	"search/branch_points", "search/gate", "search/order", "search/proposal", "value: `http`",
@@ -188,6 +188,9 @@ var kindTexts = map[string]string{
 	"teacher: `server`": "one or more replicas of vLLM or SGLang",
 	"teacher: `vllm`":   "an older form of `server`",
 }
+
+// firstNames has the kind for which a name is the second one. Only that kind lists the keys.
+var firstNames = map[string]string{"tinylm": "local"}
 
 // kindNotes follow the kinds of a section.
 var kindNotes = map[string]string{
@@ -308,9 +311,10 @@ func (d *keysWriter) section(name string, s property) {
 		maps.DeleteFunc(shared, func(key string, p property) bool { return !reflect.DeepEqual(p, kinds[kind].Properties[key]) })
 	}
 	for _, kind := range names {
+		_, isSecondName := firstNames[kind]
 		maps.DeleteFunc(kinds[kind].Properties, func(key string, _ property) bool {
 			// The section policy has the keys of a teacher's kinds.
-			return name == "teacher" || shared[key].Description != ""
+			return name == "teacher" || isSecondName || shared[key].Description != ""
 		})
 	}
 	d.kindTable(name, names, kinds)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"path"
 	"regexp"
@@ -76,6 +77,7 @@ func everyKey(headings []string, prefix string, p property, visit func(headings 
 
 func everyKeyOfKinds(section string, p property, visit func([]string, string, property)) {
 	for kind, k := range p.kinds() {
+		kind = cmp.Or(firstNames[kind], kind)
 		headings := []string{section, kindHeading(section, kind)}
 		if section == "teacher" {
 			headings = append(headings, kindHeading("policy", kind))

@@ -49,7 +49,7 @@ Exit codes: 0 every replica has the weights; 1 some do not; 2 refused, and nothi
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
 			context.AfterFunc(ctx, stop)
-			if plan.Config.Policy.Kind == "tinylm" {
+			if usesLocalEngine(r, plan.Config.Policy) {
 				err = offerWeights(ctx, plan.Out(out), w)
 			} else {
 				err = sendWeights(ctx, c, r, plan, w)

@@ -78,7 +78,7 @@ var Counterparts = []Counterpart{
 	{"tools tool_config_path", "", "tools are the methods of a Python class: `env: env.py` (focus help environments)"},
 	{"tool_parser tool_call_parser reasoning_parser", "", "leave it out: focus picks the parser that fits the chat template, and the key parser names another one"},
 
-	{"model model_name model_name_or_path model_path model.path hf_checkpoint policy.name policy.path", "policy.model", "with the kind tinylm a checkpoint, and for a server the name that it serves"},
+	{"model model_name model_name_or_path model_path model.path hf_checkpoint policy.name policy.path", "policy.model", "with the kind local a checkpoint, and for a server the name that it serves"},
 	{"url base_url api_base api_base_url server_url endpoint vllm_server_base_url", "policy.url", "with the kind server"},
 	{"host port vllm_server_host vllm_server_port sglang_router_ip sglang_router_port use_vllm vllm_mode backend engine rollout.name", "",
 		"start vLLM or SGLang yourself, and write `policy: {kind: server, url: \"http://127.0.0.1:8000\"}`"},

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"focus/cmd/internal/engine/teacher"
+	"focus/internal/config"
 	"focus/policy"
 )
 
@@ -27,6 +28,12 @@ func (c teacherConfig[C]) keys() teacher.Keys { return c.Keys }
 func RegisterPolicy[C any](r *Registry, kind Kind, defaults C, build func(Deps, C) (policy.Policy, error)) {
 	RegisterDefaults(&r.Policies, kind, defaults, build)
 	RegisterDefaults(&r.teachers, kind, teacherConfig[C]{Own: defaults}, func(d Deps, c teacherConfig[C]) (policy.Policy, error) { return build(d, c.Own) })
+}
+
+// RegisterSecondPolicyName lets a policy or a teacher write name for the kind first.
+func RegisterSecondPolicyName(r *Registry, name, doc, first string) {
+	config.RegisterSecondName(&r.Policies, name, doc, first)
+	config.RegisterSecondName(&r.teachers, name, doc, first)
 }
 
 // selfKind is the kind of a teacher that is the policy itself, with a hint.

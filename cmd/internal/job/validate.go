@@ -23,7 +23,7 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("env: is missing: name an environment, for example `env: {kind: calculator}`, or a reward for single replies, for example `reward: score.py`"))
 	}
 	if !c.Policy.Given() {
-		errs = append(errs, errors.New("policy: is missing: name a model, for example `policy: {kind: tinylm}`"))
+		errs = append(errs, errors.New("policy: is missing: name a model, for example `policy: {kind: local}`"))
 	}
 	if c.Name != "" && !filepath.IsLocal(c.Name) {
 		errs = append(errs, fmt.Errorf("name: %s leads out of the folder runs: use a plain name, and choose the output folder with output.dir", c.Name))

@@ -74,7 +74,7 @@ def outcomes(
 def with_local_engine(
     setting: Setting, model: str, rows: list[dict[str, object]], keys: Mapping[str, object], out: pathlib.Path
 ) -> Run:
-    keys = {"policy.kind": "tinylm", "policy.model": model, "search.size": 1, "sampling.top_k": 1, **keys}
+    keys = {"policy.kind": "local", "policy.model": model, "search.size": 1, "sampling.top_k": 1, **keys}
     return play(JOB, tasks=rows, set=keys, out=out, quiet=True, program=setting.focus)
 
 

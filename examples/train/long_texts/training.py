@@ -66,7 +66,7 @@ def train_stage(setting: Setting, stage: Stage, start: str) -> str:
         part.requires_grad_(False)  # saves a part of the backward pass
     keys: dict[str, object] = {}
     if setting.device == "cpu":
-        keys["policy.kind"] = "tinylm"  # the rollouts of a group share their prompts in the local engine
+        keys["policy.kind"] = "local"  # the rollouts of a group share their prompts in the local engine
     if stage.top_k:
         keys["arrays"] = ["sampling_mask"]  # the loss then leaves out the same tokens as the sampler
     trainer = FocusTrainer(

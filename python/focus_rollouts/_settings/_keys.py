@@ -40,7 +40,7 @@ _ADVICE = {
     "policy.path": "Write each scripted reply as a text, a dict or a list",
     **dict.fromkeys(
         ("policy", "model"),
-        "Save the model, and write policy={'kind': 'tinylm', 'model': FOLDER}. Only FocusTrainer samples with a loaded model",
+        "Save the model, and write policy={'kind': 'local', 'model': FOLDER}. Only FocusTrainer samples with a loaded model",
     ),
 }
 

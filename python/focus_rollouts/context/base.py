@@ -93,7 +93,7 @@ class PolicyTraits:
     """What `check_policy` is told of the policy."""
 
     kind: str
-    """The job's `policy.kind`."""
+    """The job's `policy.kind`. The local engine is `tinylm` under both of its names."""
     model: str
     """The name of the model."""
     context_length: int | None

@@ -55,6 +55,7 @@ from ._trl.settings import (
     playing_keys,
     scores_several_tasks,
     script_problems,
+    uses_local_engine,
 )
 from ._workers import Workers
 
@@ -435,8 +436,8 @@ class FocusTrainer(RowsTrainer):
             return self._sampler.keys(self._folder)
         if self.use_vllm:
             return file.served([self.vllm_generation.vllm_client.base_url], self._folder, variables) | model_keys(self)
-        embedded = file.section("policy").get("kind", "tinylm") == "tinylm"
-        return ({"policy.kind": "tinylm", "policy.model": self._folder} if embedded else {}) | template_keys(variables)
+        local = {"policy.kind": file.section("policy").get("kind", "local"), "policy.model": self._folder}
+        return (local if uses_local_engine(file) else {}) | template_keys(variables)
 
     def _note(self, mode: str, metrics: dict[str, float]) -> None:
         """Adds the metrics of a generation to TRL's log.

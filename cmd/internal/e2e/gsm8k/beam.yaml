@@ -1,5 +1,5 @@
 # A beam over paragraphs. The stage sets the tasks.
-policy: {kind: tinylm, model: HuggingFaceTB/SmolLM2-135M-Instruct}
+policy: {kind: local, model: HuggingFaceTB/SmolLM2-135M-Instruct}
 reward: number
 context: {kind: segments, tokens: 96, stop: ["\n\n"]}
 search: {path: ../../../../examples/methods/step_beam.py, args: {keep: 2, children: 2}}

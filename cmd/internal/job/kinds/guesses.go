@@ -155,12 +155,12 @@ func adviseModel(section string, g config.KindGuess) string {
 		address = "http://127.0.0.1:8000"
 	}
 	server := fmt.Sprintf("`%s: {kind: server, url: %q}`", section, address)
-	local := fmt.Sprintf("`%s: {kind: tinylm, model: %q}`", section, cmp.Or(model, "Qwen/Qwen3-0.6B"))
+	local := fmt.Sprintf("`%s: {kind: local, model: %q}`", section, cmp.Or(model, "Qwen/Qwen3-0.6B"))
 	chat := section == "policy" // a teacher needs token ids
 	switch {
 	case isOneOf(g.Text, "sglang llama llama.cpp llama-server vllm_server vllm_serve"):
 		return "the kind server works with vLLM, SGLang and llama-server: write " + server
-	case isOneOf(g.Text, "hf huggingface transformers local torch cpu"):
+	case isOneOf(g.Text, "hf huggingface transformers torch cpu"):
 		return "for a small model on the CPU, write " + local + ". On a GPU, serve it with vLLM or SGLang and write " + server
 	case chat && openAIModel.MatchString(g.Text):
 		return fmt.Sprintf("to evaluate it, write `policy: {kind: openai, url: \"https://api.openai.com/v1\", model: %s, api_key_env: OPENAI_API_KEY}`. Its rollouts are not trainable", g.Text)

@@ -48,9 +48,9 @@ func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {
 	return vllm.Open(c)
 }
 
-// openTinylm finds the folder of the checkpoint, if the configuration names one, and opens the
+// openLocal finds the folder of the checkpoint, if the configuration names one, and opens the
 // policy.
-func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) {
+func openLocal(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) {
 	if c.Model != "" {
 		if c.Folder, err = hub.Checkpoint(d.Context, cmp.Or(d.Model.Known(), c.Model), d.Notice, RunsLocally(c.Model)); err != nil {
 			return nil, fmt.Errorf("model: %w", err)

@@ -12,10 +12,11 @@ import (
 // registerPolicies adds the models that come with focus.
 func registerPolicies(r *job.Registry) {
 	job.RegisterPolicy(r, job.Kind{
-		Name: "tinylm", Doc: "the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite",
+		Name: "local", Doc: "the local engine, on the CPU: a checkpoint of Llama, Qwen3 or dense Granite, or else the embedded model",
 		Faster:   tally.Change("the model runs in this process, so give", "policy.engine.workers", " more cores"),
 		Embedded: true, ModelIsPath: true,
-	}, tinylm.PolicyConfig{}, openTinylm)
+	}, tinylm.PolicyConfig{}, openLocal)
+	job.RegisterSecondPolicyName(r, "tinylm", "another name for the kind local, with the same keys", "local")
 
 	job.RegisterPolicy(r, job.Kind{
 		Name: "server", Doc: "one or more replicas of vLLM, SGLang or llama-server",

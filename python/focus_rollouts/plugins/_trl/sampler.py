@@ -31,7 +31,7 @@ _USE_A_SERVER = (
     "    CUDA_VISIBLE_DEVICES=0 VLLM_SERVER_DEV_MODE=1 vllm serve {model} --host 127.0.0.1 --port 8000 --gpu-memory-utilization 0.8 "
     """--weight-transfer-config '{{"backend": "nccl"}}' --logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out"""
 )
-_USE_THE_CPU = "Or sample on the CPU, with set={'policy.kind': 'tinylm'}"
+_USE_THE_CPU = "Or sample on the CPU, with set={'policy.kind': 'local'}"
 
 
 def names_policy(file: JobFile) -> bool:

@@ -190,12 +190,17 @@ def playing_keys(args: GRPOConfig, file: JobFile, mode: str, size: int) -> dict[
     return keys | file.response_limit(args.max_completion_length)
 
 
+def uses_local_engine(file: JobFile) -> bool:
+    """Says whether the job names the local engine, by either of its names, or names no kind of policy."""
+    return file.section("policy").get("kind", "local") in ("local", "tinylm")
+
+
 def follow(args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[str, object]:
     """Gives the job TRL's settings for advantages. Returns the problems, for `refuse`. more: other arguments of the trainer."""
     corrected = args.use_vllm and args.vllm_importance_sampling_correction
     how = Sampling(1, None, args.temperature, args.top_p, args.top_k, args.min_p)
     top_k = (args.top_k or 0) > 0  # Without top_k, a sampling mask can hold nearly the whole vocabulary.
-    embedded = not args.use_vllm and file.section("policy").get("kind", "tinylm") == "tinylm"
+    embedded = not args.use_vllm and uses_local_engine(file)
     known = _KNOWN_IN_A_SCRIPT if is_script(more) else KNOWN
     by_default = embedded and top_k and not is_script(more)  # without vLLM, TRL's loss has no sampling mask
     file.follow_arrays(how, corrected or by_default or "sampling_mask" in file.arrays, None, "")
