@@ -1,13 +1,15 @@
 """The kinds `local` and `tinylm` are two names of one engine, also in a training."""
 
+import json
 import pathlib
 import shutil
+import subprocess
 import tempfile
 import unittest
 from typing import Any
 
 import runs
-from focus_rollouts import Job, Run
+from focus_rollouts import Job, _program
 
 MODEL = runs.REPOSITORY / "policy/tinylm/model"
 ROWS = [{"prompt": "3 5\n8", "answer": 8}, {"prompt": "2 4\n6", "answer": 6}]
@@ -16,6 +18,10 @@ ROWS = [{"prompt": "3 5\n8", "answer": 8}, {"prompt": "2 4\n6", "answer": 6}]
 def played(job: Job) -> list[tuple[Any, ...]]:
     rows = job.play(ROWS).rows()
     return [(row["token_ids"], row["logprobs"], row["advantages"]) for row in rows]
+
+
+def digest(run: pathlib.Path) -> str:
+    return str(json.loads(subprocess.check_output([_program.find(None), "verify", "--json", run]))["digest"])
 
 
 class LocalKindTest(unittest.TestCase):
@@ -42,7 +48,7 @@ class LocalKindTest(unittest.TestCase):
             state = job.state_dict()
         with self.job(then, out, state=state) as job:
             resumed = played(job)
-        return before, after, resumed, Run(self.dir / out).summary()["digest"]
+        return before, after, resumed, digest(self.dir / out)
 
     def test_a_training_is_the_same_under_both_names_and_resumes_with_the_other(self) -> None:
         want = self.train("tinylm", "tinylm")

@@ -34,7 +34,8 @@ func TestBothNamesOfTheLocalEngineAreOneJob(t *testing.T) {
 
 		reused := ran(t, renamed, "--out", newDir(t), "--reuse", dir)
 		assert.Equal(t, want, reused.Verified.Digest)
-		assert.Empty(t, reused.Warnings)
+		assert.Positive(t, reused.Replies.Reused)
+		assert.Zero(t, reused.Replies.Asked)
 
 		code, _, errs := focus(t, "run", renamed, "--out", dir, "--resume", "--set", "policy.window=512")
 		assert.Equal(t, cmd.ExitRefused, code)
