@@ -16,6 +16,63 @@ class TeacherKeys(TypedDict, total=False):
     """How many of the teacher's most likely tokens are stored for each sampled one. Default 0."""
 
 
+class TeacherLocalEngine(TypedDict, total=False):
+    """Sets how the local engine uses cores and memory. It does not change results."""
+
+    batch: int
+    """The number of sequences that one worker computes together. More is not faster, and each reply takes longer.
+    Default 32."""
+    cache_bytes: int
+    """About the maximum size of the prefix cache, in bytes. A negative number turns the cache off. Default: it
+    grows with the model, up to a quarter of the memory of the machine or container."""
+    chunk: int
+    """The maximum number of prompt tokens that one worker computes in one forward pass. With more, other replies
+    wait longer. It is at least 16. Default 128."""
+    workers: int
+    """The number of threads that compute. Default: one for each core."""
+
+
+class TeacherLocal(TeacherKeys, total=False):
+    """the local engine, on the CPU: a checkpoint of Llama, Qwen3 or dense Granite, or else the embedded model"""
+
+    chat_template_kwargs: Mapping[Any, Any]
+    """Variables that the chat template gets, such as {enable_thinking: false}. The built-in ChatML has none."""
+    date: _forms.Text | datetime.date
+    """Today's date for chat templates that ask for it, in quotes, such as "2026-01-31". Default: none, and the job
+    is refused if the template asks for a date."""
+    engine: TeacherLocalEngine
+    """Sets how the local engine uses cores and memory. It does not change results."""
+    history: _forms.Text
+    """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
+    fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
+    end the rollout. Default fork."""
+    kind: Required[Literal["local"]]
+    """the local engine, on the CPU: a checkpoint of Llama, Qwen3 or dense Granite, or else the embedded model"""
+    logprobs: _forms.Text
+    """Says which logprobs are recorded. processed: those after temperature and truncation. raw: those before. At
+    temperature 1 without truncation they are the same. Default processed."""
+    model: _forms.Text
+    """A checkpoint of Llama, Qwen3 or dense Granite: its folder, or its name on Hugging Face, such as
+    Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
+    response_template: Mapping[Any, Any]
+    """Describes the model's replies, in the form of `response_template` in transformers. It takes the place of the
+    parser that focus would choose. With {}, no response template is used. Default: that of the tokenizer, if no
+    dialect fits."""
+    template: _forms.Text
+    """Says which chat template is used. auto: the one in the model's folder, or the built-in ChatML if the folder
+    has none. chatml: always the built-in ChatML, with tools as Hermes writes them. Default auto."""
+    tokens: _forms.Text
+    """Says whether text from tools and users can become control tokens. task: only tags such as `<think>` in the
+    prompt of a row, and no token that begins or ends a turn. safe: never. hf-exact: always, so that the token
+    ids are the same as those of transformers. Default task."""
+    tools: _forms.Text
+    """Says how the model learns which tools it has. template: the chat template describes them. text: focus
+    describes them in the first message and sends results as user messages, for chat templates without tools.
+    prompt: the prompts of the tasks describe them. Default template."""
+    window: int
+    """The context length in tokens, if it should be less than the model's own. Default: the model's own."""
+
+
 class TeacherOpenai(TeacherKeys, total=False):
     """any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on"""
 
@@ -156,38 +213,22 @@ class TeacherServer(TeacherKeys, total=False):
     limits the cost of long conversations."""
 
 
-class TeacherTinylmEngine(TypedDict, total=False):
-    """Sets how the local engine uses cores and memory. It does not change results."""
-
-    batch: int
-    """The number of sequences that one worker computes together. More is not faster, and each reply takes longer.
-    Default 32."""
-    cache_bytes: int
-    """About the maximum size of the prefix cache, in bytes. A negative number turns the cache off. Default: it
-    grows with the model, up to a quarter of the memory of the machine or container."""
-    chunk: int
-    """The maximum number of prompt tokens that one worker computes in one forward pass. With more, other replies
-    wait longer. It is at least 16. Default 128."""
-    workers: int
-    """The number of threads that compute. Default: one for each core."""
-
-
 class TeacherTinylm(TeacherKeys, total=False):
-    """the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite"""
+    """another name for the kind local, with the same keys"""
 
     chat_template_kwargs: Mapping[Any, Any]
     """Variables that the chat template gets, such as {enable_thinking: false}. The built-in ChatML has none."""
     date: _forms.Text | datetime.date
     """Today's date for chat templates that ask for it, in quotes, such as "2026-01-31". Default: none, and the job
     is refused if the template asks for a date."""
-    engine: TeacherTinylmEngine
+    engine: TeacherLocalEngine
     """Sets how the local engine uses cores and memory. It does not change results."""
     history: _forms.Text
     """Says what happens when the chat template changes earlier messages, for example when it drops old reasoning.
     fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
     end the rollout. Default fork."""
     kind: Required[Literal["tinylm"]]
-    """the embedded model, or a checkpoint of Llama, Qwen3 or dense Granite"""
+    """another name for the kind local, with the same keys"""
     logprobs: _forms.Text
     """Says which logprobs are recorded. processed: those after temperature and truncation. raw: those before. At
     temperature 1 without truncation they are the same. Default processed."""
@@ -292,12 +333,13 @@ class TeacherVllm(TeacherKeys, total=False):
 
 
 Teacher: TypeAlias = (
-    TeacherOpenai
+    TeacherLocal
+    | TeacherOpenai
     | TeacherSelf
     | TeacherServer
     | TeacherTinylm
     | TeacherVllm
-    | Literal["openai", "self", "server", "tinylm", "vllm"]
+    | Literal["local", "openai", "self", "server", "tinylm", "vllm"]
     | _forms.ServedPolicy
 )
 """A model with the same tokenizer that scores the sampled tokens. It has the keys of a `policy`. Without a
