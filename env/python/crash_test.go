@@ -33,7 +33,6 @@ func TestMain(m *testing.M) {
 		select {}
 	}
 	_ = flag.Set("test.parallel", "8") // the tests wait most of the time
-	slowtest.SkipPythonShim()
 	slowtest.CollectLess()
 	goleak.VerifyTestMain(closingSharedHost{m})
 }
@@ -42,7 +41,7 @@ func TestMain(m *testing.M) {
 type closingSharedHost struct{ *testing.M }
 
 func (m closingSharedHost) Run() int {
-	code := m.M.Run()
+	code := slowtest.WithQuickPython(m).Run()
 	if err := hostOfAllTests().Close(); err != nil {
 		_, _ = fmt.Println("close the shared host:", err)
 		return 1

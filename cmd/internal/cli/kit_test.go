@@ -17,8 +17,7 @@ import (
 
 func TestMain(m *testing.M) {
 	slowtest.CollectLess()
-	slowtest.SkipPythonShim()
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(slowtest.WithQuickPython{M: m})
 }
 
 const (

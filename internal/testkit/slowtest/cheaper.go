@@ -58,9 +58,28 @@ func CollectLess() {
 	}
 }
 
-// SkipPythonShim puts the folder of the real python3 first in the PATH. The python3 of pyenv is a
-// shell script that takes longer to start than Python itself. Call it in TestMain.
-func SkipPythonShim() {
+// WithQuickPython runs the tests of a package that starts Python often. Use it in TestMain.
+type WithQuickPython struct{ *testing.M }
+
+// Run runs the tests. Their Python workers share compiled source, as those of all packages do in CI.
+func (m WithQuickPython) Run() int {
+	skipPythonShim()
+	const bytecode = "FOCUS_TEST_BYTECODE"
+	if os.Getenv(bytecode) != "" {
+		return m.M.Run()
+	}
+	folder, err := os.MkdirTemp("", "focus-bytecode-")
+	if err != nil {
+		return m.M.Run() // each worker compiles for itself
+	}
+	defer func() { _ = os.RemoveAll(folder) }() // it is a temporary folder
+	_ = os.Setenv(bytecode, folder)             // the name and the value are valid
+	return m.M.Run()
+}
+
+// skipPythonShim puts the folder of the real python3 first in the PATH. The python3 of pyenv is a
+// shell script that takes longer to start than Python itself.
+func skipPythonShim() {
 	folder, err := exec.Command("python3", "-c", "import os, sys; print(os.path.dirname(sys.executable), end='')").Output()
 	if err != nil {
 		return // the tests that need Python skip

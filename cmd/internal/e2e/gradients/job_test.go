@@ -24,8 +24,7 @@ import (
 
 func TestMain(m *testing.M) {
 	slowtest.CollectLess()
-	slowtest.SkipPythonShim()
-	os.Exit(m.Run())
+	os.Exit(slowtest.WithQuickPython{M: m}.Run())
 }
 
 // setting is a search with its estimator.

@@ -20,8 +20,7 @@ func TestMain(m *testing.M) {
 		cmd.Main(cmd.Builtin())
 	}
 	slowtest.CollectLess()
-	slowtest.SkipPythonShim()
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(slowtest.WithQuickPython{M: m})
 }
 
 // programLink is the name under which the test program is focus itself.
