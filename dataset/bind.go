@@ -17,7 +17,7 @@ func bind[F any](fields []arrow.Field, byName map[string]F) []F {
 	for i, field := range fields {
 		f, ok := byName[field.Name]
 		if !ok {
-			panic(fmt.Sprintf("dataset: the column or field %s has no %T: add one beside those of its neighbours", field.Name, f))
+			panic(fmt.Sprintf("dataset: the column or field %s has no %T: add it to the map of that type", field.Name, f))
 		}
 		bound[i] = f
 	}

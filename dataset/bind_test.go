@@ -46,7 +46,7 @@ func recordOf[R any](t *testing.T, fields []arrow.Field, encoders map[string]enc
 func sampleRecord(t *testing.T, fields []arrow.Field, s *Sample) arrow.Record {
 	info, err := marshal(s.Info)
 	require.NoError(t, err)
-	return recordOf(t, fields, sampleEncoders, sampleRow{s, infoJSON{rest: info}})
+	return recordOf(t, fields, sampleEncoders, &sampleRow{s, infoJSON{rest: info}})
 }
 
 // otherValues has a value for each type of field for which setOther cannot make one up. They fit a row of 10 tokens.

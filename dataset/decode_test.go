@@ -39,7 +39,7 @@ func TestForeignRowsAreRefused(t *testing.T) {
 			defer b.Release()
 			info, err := marshal(rows.Samples[0].Info)
 			require.NoError(t, err)
-			encodeRow(b.Field, bind(schema.Fields(), sampleEncoders), sampleRow{rows.Samples[0], infoJSON{rest: info}})
+			encodeRow(b.Field, bind(schema.Fields(), sampleEncoders), &sampleRow{rows.Samples[0], infoJSON{rest: info}})
 			c.after(b)
 			rec := b.NewRecord()
 			defer rec.Release()

@@ -28,6 +28,8 @@
 // one training sequence. nodes has one row for each checkpoint of a search
 // tree. schema.go describes the columns, and [Info] the column info. null means
 // that a value was not computed. It does not mean 0.
+// encode.go and decode.go find each column by its name. format.go says when a
+// change needs a new format.
 //
 // Invariants of the rows. [Writer.Write] checks them before it writes, and
 // [Verify] after it reads:

@@ -16,25 +16,25 @@ type sampleRow struct {
 }
 
 // sampleEncoders and nodeEncoders write the columns of schema.go. Their order does not matter.
-var sampleEncoders = map[string]encoder[sampleRow]{
-	"sample_id":    func(c cell, s sampleRow) { c.text(string(s.SampleID)) },
-	rolloutColumn:  func(c cell, s sampleRow) { c.text(string(s.RolloutID)) },
-	"group_id":     func(c cell, s sampleRow) { c.text(string(s.GroupID)) },
-	"task_id":      func(c cell, s sampleRow) { c.text(string(s.TaskID)) },
-	treeIDColumn:   func(c cell, s sampleRow) { c.text(string(s.TreeID)) },
-	"attempt":      func(c cell, s sampleRow) { c.int32(s.Attempt) },
-	"row":          func(c cell, s sampleRow) { c.int32(s.Row) },
-	"is_last_row":  func(c cell, s sampleRow) { c.flag(s.IsLastRow) },
-	"kind":         func(c cell, s sampleRow) { c.text(string(s.Kind)) },
-	"branch":       func(c cell, s sampleRow) { c.int32s(s.Branch) },
-	"token_ids":    func(c cell, s sampleRow) { c.int32s(s.TokenIDs) },
-	"sampled_mask": func(c cell, s sampleRow) { c.int8s(s.SampledMask) },
-	"loss_mask":    func(c cell, s sampleRow) { c.int8s(s.LossMask) },
-	"logprobs":     func(c cell, s sampleRow) { c.floats(s.Logprobs) },
-	anchorColumn:   func(c cell, s sampleRow) { c.floatsOrNull(s.AnchorLogprobs) },
-	"advantages":   func(c cell, s sampleRow) { c.floatsOrNull(s.Advantages) },
-	"weights":      func(c cell, s sampleRow) { c.floatsOrNull(s.Weights) },
-	"prompt_len":   func(c cell, s sampleRow) { c.int32(s.PromptLen) },
+var sampleEncoders = map[string]encoder[*sampleRow]{
+	"sample_id":    func(c cell, s *sampleRow) { c.text(string(s.SampleID)) },
+	rolloutColumn:  func(c cell, s *sampleRow) { c.text(string(s.RolloutID)) },
+	"group_id":     func(c cell, s *sampleRow) { c.text(string(s.GroupID)) },
+	"task_id":      func(c cell, s *sampleRow) { c.text(string(s.TaskID)) },
+	treeIDColumn:   func(c cell, s *sampleRow) { c.text(string(s.TreeID)) },
+	"attempt":      func(c cell, s *sampleRow) { c.int32(s.Attempt) },
+	"row":          func(c cell, s *sampleRow) { c.int32(s.Row) },
+	"is_last_row":  func(c cell, s *sampleRow) { c.flag(s.IsLastRow) },
+	"kind":         func(c cell, s *sampleRow) { c.text(string(s.Kind)) },
+	"branch":       func(c cell, s *sampleRow) { c.int32s(s.Branch) },
+	"token_ids":    func(c cell, s *sampleRow) { c.int32s(s.TokenIDs) },
+	"sampled_mask": func(c cell, s *sampleRow) { c.int8s(s.SampledMask) },
+	"loss_mask":    func(c cell, s *sampleRow) { c.int8s(s.LossMask) },
+	"logprobs":     func(c cell, s *sampleRow) { c.floats(s.Logprobs) },
+	anchorColumn:   func(c cell, s *sampleRow) { c.floatsOrNull(s.AnchorLogprobs) },
+	"advantages":   func(c cell, s *sampleRow) { c.floatsOrNull(s.Advantages) },
+	"weights":      func(c cell, s *sampleRow) { c.floatsOrNull(s.Weights) },
+	"prompt_len":   func(c cell, s *sampleRow) { c.int32(s.PromptLen) },
 
 	"span_start":           ofSpans(func(c cell, p *Span) { c.int32(p.Start) }),
 	"span_node":            ofSpans(func(c cell, p *Span) { c.int32(p.Node) }),
@@ -43,32 +43,32 @@ var sampleEncoders = map[string]encoder[sampleRow]{
 	"span_version":         ofSpans(func(c cell, p *Span) { c.text(string(p.Version)) }),
 	"span_context_version": ofSpans(func(c cell, p *Span) { c.int32(p.ContextVersion) }),
 
-	"reward":           func(c cell, s sampleRow) { c.floatOrNull(s.Reward) },
-	"reward_outcome":   func(c cell, s sampleRow) { c.floatOrNull(s.RewardOutcome) },
-	"reward_step":      func(c cell, s sampleRow) { c.floatOrNull(s.RewardStep) },
-	"return":           func(c cell, s sampleRow) { c.floatOrNull(s.Return) },
-	"stop_reason":      func(c cell, s sampleRow) { c.text(string(s.StopReason)) },
-	"truncated":        func(c cell, s sampleRow) { c.flag(s.Truncated) },
-	"exact":            func(c cell, s sampleRow) { c.flag(s.Exact) },
-	"outcome_adaptive": func(c cell, s sampleRow) { c.flag(s.OutcomeAdaptive) },
-	"valid":            func(c cell, s sampleRow) { c.flag(s.Valid) },
-	trainedColumn:      func(c cell, s sampleRow) { c.int32(s.TrainedRollouts) },
+	"reward":           func(c cell, s *sampleRow) { c.floatOrNull(s.Reward) },
+	"reward_outcome":   func(c cell, s *sampleRow) { c.floatOrNull(s.RewardOutcome) },
+	"reward_step":      func(c cell, s *sampleRow) { c.floatOrNull(s.RewardStep) },
+	"return":           func(c cell, s *sampleRow) { c.floatOrNull(s.Return) },
+	"stop_reason":      func(c cell, s *sampleRow) { c.text(string(s.StopReason)) },
+	"truncated":        func(c cell, s *sampleRow) { c.flag(s.Truncated) },
+	"exact":            func(c cell, s *sampleRow) { c.flag(s.Exact) },
+	"outcome_adaptive": func(c cell, s *sampleRow) { c.flag(s.OutcomeAdaptive) },
+	"valid":            func(c cell, s *sampleRow) { c.flag(s.Valid) },
+	trainedColumn:      func(c cell, s *sampleRow) { c.int32(s.TrainedRollouts) },
 
 	"temperature": ofSampling(func(c cell, l *Sampling) { c.float(l.Temperature) }),
 	"top_p":       ofSampling(func(c cell, l *Sampling) { c.float(l.TopP) }),
 	"top_k":       ofSampling(func(c cell, l *Sampling) { c.int32(l.TopK) }),
 	"min_p":       ofSampling(func(c cell, l *Sampling) { c.float(l.MinP) }),
 
-	"seed":         func(c cell, s sampleRow) { c.int64(s.Seed) },
-	messagesColumn: func(c cell, s sampleRow) { c.textOrNull(s.Messages) },
-	toolsColumn:    func(c cell, s sampleRow) { c.textOrNull(s.Tools) },
-	infoColumn:     func(c cell, s sampleRow) { c.info(s.info) },
-	agentColumn:    func(c cell, s sampleRow) { c.text(s.Agent) },
-	"given_turns":  func(c cell, s sampleRow) { c.int32(s.GivenTurns) },
-	"arrays":       func(c cell, s sampleRow) { c.arrays(s.Sample) },
-	picturesColumn: func(c cell, s sampleRow) { c.pictures(s.Pictures) },
+	"seed":         func(c cell, s *sampleRow) { c.int64(s.Seed) },
+	messagesColumn: func(c cell, s *sampleRow) { c.textOrNull(s.Messages) },
+	toolsColumn:    func(c cell, s *sampleRow) { c.textOrNull(s.Tools) },
+	infoColumn:     func(c cell, s *sampleRow) { c.info(s.info) },
+	agentColumn:    func(c cell, s *sampleRow) { c.text(s.Agent) },
+	"given_turns":  func(c cell, s *sampleRow) { c.int32(s.GivenTurns) },
+	"arrays":       func(c cell, s *sampleRow) { c.arrays(s.Sample) },
+	picturesColumn: func(c cell, s *sampleRow) { c.pictures(s.Pictures) },
 
-	rollout.ArrayTeacherLogprobs: func(c cell, s sampleRow) { c.teacherLogprobs(s.Sample) },
+	rollout.ArrayTeacherLogprobs: func(c cell, s *sampleRow) { c.teacherLogprobs(s.Sample) },
 }
 
 var nodeEncoders = map[string]encoder[*Node]{
@@ -96,8 +96,8 @@ var nodeEncoders = map[string]encoder[*Node]{
 }
 
 // ofSpans writes a list with one value for each span.
-func ofSpans(encode encoder[*Span]) encoder[sampleRow] {
-	return func(c cell, s sampleRow) {
+func ofSpans(encode encoder[*Span]) encoder[*sampleRow] {
+	return func(c cell, s *sampleRow) {
 		values := cell{c.list()}
 		for i := range s.Spans {
 			encode(values, &s.Spans[i])
@@ -106,8 +106,8 @@ func ofSpans(encode encoder[*Span]) encoder[sampleRow] {
 }
 
 // ofSampling writes a sampling parameter, or null if the turns of the row had different ones.
-func ofSampling(encode encoder[*Sampling]) encoder[sampleRow] {
-	return func(c cell, s sampleRow) {
+func ofSampling(encode encoder[*Sampling]) encoder[*sampleRow] {
+	return func(c cell, s *sampleRow) {
 		if s.Sampling == nil {
 			c.null()
 			return

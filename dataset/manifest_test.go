@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,8 +37,8 @@ func TestParseManifest(t *testing.T) {
 }
 
 func TestManifestOfAnotherFormat(t *testing.T) {
-	_, err := parseManifest([]byte(`{"format": 7, "run_id": "r", "shards": []}`))
-	require.ErrorContains(t, err, "it has format 7, and this focus reads 1 to 6: use the focus that wrote it")
+	_, err := parseManifest(fmt.Appendf(nil, `{"format": %d, "run_id": "r", "shards": []}`, newestFormat+1))
+	require.ErrorContains(t, err, fmt.Sprintf("it has format %d, and this focus reads 1 to %d: use the focus that wrote it", newestFormat+1, newestFormat))
 	require.NotErrorIs(t, err, ErrDamaged, "the file is whole")
 }
 

@@ -27,7 +27,7 @@ type shardFile struct {
 	stream *ipc.Writer
 	batch  *array.RecordBuilder
 	// Only the encoders of the shard's table are set.
-	sampleEncoders []encoder[sampleRow]
+	sampleEncoders []encoder[*sampleRow]
 	nodeEncoders   []encoder[*Node]
 	// pending is the estimated size of the open batch, and pendingRows its
 	// number of rows.
@@ -95,7 +95,7 @@ func (s *shardFile) addSample(row *Sample, info infoJSON) error {
 	if err := s.room(row.bytes(info)); err != nil {
 		return err
 	}
-	encodeRow(s.batch.Field, s.sampleEncoders, sampleRow{row, info})
+	encodeRow(s.batch.Field, s.sampleEncoders, &sampleRow{row, info})
 	s.shard.Kinds[row.Kind]++
 	return nil
 }

@@ -38,7 +38,7 @@ func Encode(rows []*Sample) (Encoded, error) {
 		if size > math.MaxInt32 {
 			return nil, fmt.Errorf("the rows of task %s take more than 2 GiB", s.TaskID)
 		}
-		encodeRow(batch.Field, bound, sampleRow{s, info})
+		encodeRow(batch.Field, bound, &sampleRow{s, info})
 	}
 	record := batch.NewRecord()
 	defer record.Release()
