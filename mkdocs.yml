@@ -15,6 +15,7 @@ nav:
   - Start here:
       - concepts.md
       - tutorial.md
+      - essentials.md
       - guides/tasks.md
       - guides/environments.md
       - guides/folds.md

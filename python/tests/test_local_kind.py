@@ -9,7 +9,8 @@ import unittest
 from typing import Any
 
 import runs
-from focus_rollouts import Job, _program
+from focus_rollouts import Job
+from focus_rollouts._running import _program
 
 MODEL = runs.REPOSITORY / "policy/tinylm/model"
 ROWS = [{"prompt": "3 5\n8", "answer": 8}, {"prompt": "2 4\n6", "answer": 6}]
@@ -34,8 +35,9 @@ class LocalKindTest(unittest.TestCase):
         weights.write_bytes(data)
 
     def job(self, kind: str, out: str, **more: Any) -> Job:
-        keys = {"policy": kind, "reward": "number", "search": {"size": 2}, "agent": {"max_tokens": 8}}
-        return Job(out=self.dir / out, **keys, **more)
+        keys: dict[str, Any] = {"policy": kind, "reward": "number", "search": {"size": 2}, "agent": {"max_tokens": 8}}
+        ignored = {"reply-cut": "ignore", "reward-constant": "ignore"}
+        return Job(out=self.dir / out, warnings=ignored, **keys, **more)
 
     def train(self, first: str, then: str) -> tuple[object, ...]:
         """Plays with old weights, and resumes with new weights under the name `then`."""

@@ -29,7 +29,7 @@ func TestHelp(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"list", []string{"help"}, ExitDone, []string{`\nRun:\n`, `\n  concepts +Concepts\n  tutorial +Tutorial\n`, `\n  tasks +Tasks and rewards\n`, `\n  reference/keys +\w`}},
+		{"list", []string{"help"}, ExitDone, []string{`\nRun:\n`, `\n  concepts +Concepts\n  tutorial +Tutorial\n  essentials +Essentials\n`, `\n  tasks +Tasks and rewards\n`, `\n  reference/keys +\w`}},
 		{"concepts", []string{"help", "concepts"}, ExitDone, []string{`^# Concepts\n`, "`focus help tutorial`"}},
 		{"guide", []string{"help", "folds"}, ExitDone, []string{`^# Folds`, "`focus help reference/folds`"}},
 		{"reference", []string{"help", "reference/formats"}, ExitDone, []string{`^# Formats\n`}},

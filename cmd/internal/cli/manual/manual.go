@@ -21,13 +21,14 @@ type Page struct {
 	text  string
 }
 
-// Manual has the pages in the order of their list: the concepts, the tutorial, the guides, the reference, the rest.
+// Manual has the pages in the order of their list: the concepts, the tutorial, the essentials, the guides, the
+// reference, the rest.
 type Manual []Page
 
 // Read reads the pages of the folder docs.
 func Read(folder fs.FS) (Manual, error) {
 	var m Manual
-	for _, pattern := range []string{"concepts.md", "tutorial.md", "guides/*.md", "reference/*.md", "*.md"} {
+	for _, pattern := range []string{"concepts.md", "tutorial.md", "essentials.md", "guides/*.md", "reference/*.md", "*.md"} {
 		files, err := fs.Glob(folder, pattern)
 		if err != nil {
 			return nil, err

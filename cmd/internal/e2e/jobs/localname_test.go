@@ -41,6 +41,6 @@ func TestBothNamesOfTheLocalEngineAreOneJob(t *testing.T) {
 		assert.Equal(t, cmd.ExitRefused, code)
 		assert.Contains(t, errs, "policy.window was not set")
 
-		assert.Contains(t, allPrinted(t, "eval", file, "--model", other), other)
+		assert.Contains(t, allPrinted(t, "eval", file, "--model", other, "--count", "1", "--rollouts", "1"), other)
 	}
 }
