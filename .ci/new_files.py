@@ -13,6 +13,9 @@ import sys
 SOURCES = ("*.go", "*.py")
 MIN_MOVED_LINES = 4
 RELEASED = "cmd/testdata/released/"  # a stored run has the hashes of its files, so they never change
+# A move usually changes a file's imports. Files that were moved and edited up to this commit have passed the checks
+# as new ones, so they stay new.
+ONLY_EXACT_MOVES_UNTIL = "9aa235b7"
 
 
 def git(*args: str) -> list[str]:
@@ -25,9 +28,10 @@ def long_lines(lines: list[str]) -> set[str]:
 
 
 def old_paths(commit: str) -> set[str]:
-    """Returns the paths of the commit, and those to which a later commit moved one of its files unchanged."""
+    """Returns the paths of the commit, and those to which later commits moved its files."""
     old = set(git("ls-tree", "-r", "--name-only", commit))
-    for move in git("log", "--reverse", "--format=", "--name-status", "-M100%", "--diff-filter=R", f"{commit}.."):
+    log = ("log", "--reverse", "--format=", "--name-status", "--diff-filter=R", f"^{commit}")
+    for move in git(*log, "-M100%", ONLY_EXACT_MOVES_UNTIL) + git(*log, "-M", f"{ONLY_EXACT_MOVES_UNTIL}.."):
         _, source, target = move.split("\t")
         if source in old:
             old.add(target)
