@@ -161,7 +161,8 @@ async def compact(c):
         except IncompleteCompactionError as error: assert len(error.turns) == 1 and error.reasons
     return c.seed`, " ", "SEED done", 3},
 	} {
-		m := b.load(t, source+c.code)
+		m, err := b.tryLoad(t, source+c.code, ManagerConfig{Config: Config{Name: "compact"}})
+		require.NoError(t, err, name)
 		s := reading{notes: c.notes, replies: []string{readPage("a"), readPage("b"), readPage("c"), "done"}}.play(t, m)
 		assert.True(t, strings.HasSuffix(briefRows(s), c.lastRow), "%s: %s", name, briefRows(s))
 		seeds := map[int64]bool{}

@@ -135,6 +135,7 @@ func TestAHookThatCannotWorkIsRefusedBeforeTheRun(t *testing.T) {
 		{"\nclass A(Summarize):\n    keep_turns = 1\n    def compact(self, c): pass", "`keep_turns` of this A would have no effect"},
 		{"\ncontext = [Segments(4), Summarize()]", "a list of managers"},
 		{own + "\ncontext = [Segments(4), A()]", "`context` and another manager"},
+		{"\ninner = Summarize()\nasync def compact(c): return await inner.compact(c)", "`inner` and another manager: choose one with the key `name`"},
 		{"\ncontext = Summarize(sampling={'temperature': 0.5})", "write them in the job"},
 	} {
 		m, err := b.tryLoad(t, c.source, ManagerConfig{})

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import types
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +9,6 @@ from focus_rollouts.context._sections import is_built_in
 
 from ...runtime.calls import Unsupported
 from ..loading import find
-from ..reads import codes_of
 from .managers import tool_names
 
 if TYPE_CHECKING:
@@ -20,8 +18,6 @@ if TYPE_CHECKING:
 def find_manager(module: types.ModuleType, frame: Frame) -> Any:
     values = vars(module)
     built_in = [name for name, value in values.items() if has_built_in(value)]
-    if built_in and has_own_manager(module):  # a built-in manager that the user's own one calls is no second choice
-        built_in = [name for name in built_in if name not in names_in_functions(module)]
     if not built_in or frame.get("name"):
         found = find(module, frame, "compact", lambda kind: bool(tool_names(kind)))
     elif len(built_in) == 1 and not has_own_manager(module):
@@ -46,12 +42,3 @@ def has_own_manager(module: types.ModuleType) -> bool:
     own = [value for value in values.values() if isinstance(value, type) and value.__module__ == module.__name__]
     classes = [kind for kind in own if hasattr(kind, "compact") or tool_names(kind)]
     return callable(values.get("compact")) or not all(map(is_built_in, classes))
-
-
-def names_in_functions(module: types.ModuleType) -> set[str]:
-    """Returns the names that the functions and methods of a file use."""
-    defined = [value for value in vars(module).values() if isinstance(value, (type, types.FunctionType))]
-    own = [value for value in defined if value.__module__ == module.__name__]
-    members = [member for kind in own if isinstance(kind, type) for member in vars(kind).values()]
-    functions = filter(inspect.isfunction, own + members)
-    return {name for function in functions for code in codes_of(function) for name in code.co_names}
