@@ -23,10 +23,8 @@ import pyarrow as pa
 from ._protocol import _warnings, _wire
 from ._protocol._wire import JobError
 from ._rows._pictures import File, fetch_picture
-from ._running import _across, _caller, _program
-from ._running._caches import cache_warning
-from ._settings import _guesses, _tasks
-from ._settings._folders import new_folder
+from ._running import _across, _caches, _caller, _program
+from ._settings import _folders, _guesses, _tasks
 from ._settings._keys import JobKeys, Keys
 from .batch import Batch
 from .evaluation import Evaluation
@@ -100,7 +98,7 @@ class Job:
             raise ValueError(f"max_steps: {max_steps} is less than 1")
         self._keys = Keys(path, keys, set)
         self._objects_are_elsewhere = False
-        made = "" if out else new_folder(self._keys)
+        made = "" if out else _folders.new_folder(self._keys)
         out = out or made
         place = (os.path.realpath(out),) if out else (os.getcwd(), self._keys.file, *self._keys.settings, *args)
         if earlier := _started.get(place):  # a cell of a notebook runs again
@@ -325,7 +323,7 @@ class Job:
 
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
-        if text := cache_warning():
+        if text := _caches.cache_warning():
             _warnings.warn_and_record(self, "program-cache", text)
         given = json.loads(self._request("POST /v1/rollouts", None, timeout).to_pybytes())
         return Rollout(**given, _send=self._json)
