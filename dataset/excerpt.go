@@ -35,7 +35,14 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 		t.Picture = strings.Clone(prompt.Get("pictures.0.sha256").Str)
 		b.excerptAgent = s.Agent
 	}
-	if len(messages) > 0 && s.Agent == b.excerptAgent {
+	// Notes, the work of a sub-agent and a reply that a program did not use are no answers to the task.
+	turns := s.turnsOfMessages()
+	if s.Agent != b.excerptAgent || s.Unused() || len(turns) == 0 || turns[0].Fold != nil {
+		return
+	}
+	t.Answer = ""
+	// If the parser has refused a call, the message has only the text beside it.
+	if len(messages) > 0 && turns[len(turns)-1].Action != rollout.ActionInvalid {
 		t.Answer = excerpt(replyOf(messages[len(messages)-1]))
 	}
 }
@@ -65,15 +72,24 @@ func promptOf(messages []gjson.Result, turns int, folded bool) gjson.Result {
 	return gjson.Result{}
 }
 
-// replyOf returns the text of an assistant's message, or else its first tool call.
+// replyOf returns the tool calls of an assistant's message, or its text if it has none. A model can write "nurse" and
+// submit "owl" in one reply, and the environment then acts on the call.
 func replyOf(m gjson.Result) string {
 	if rollout.Role(m.Get("role").Str) != rollout.RoleAssistant {
 		return ""
 	}
-	if text := m.Get("content").Str; strings.TrimSpace(text) != "" {
-		return text
+	var calls []string
+	for _, call := range m.Get("tool_calls").Array() {
+		calls = append(calls, textOfCall(call))
 	}
-	call := m.Get("tool_calls.0")
+	if calls == nil {
+		return m.Get("content").Str
+	}
+	return strings.Join(calls, "; ")
+}
+
+// textOfCall returns the name and the values of an entry of tool_calls, in any format of a run.
+func textOfCall(call gjson.Result) string {
 	if f := call.Get("function"); f.Exists() {
 		call = f
 	}

@@ -6,6 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
 )
 
 func TestExcerptsOfARollout(t *testing.T) {
@@ -18,6 +20,17 @@ func TestExcerptsOfARollout(t *testing.T) {
 	afterChunk := row("", 1, user("1+1")+reply("2")+user("2+2")+user("memory")+reply("4"))
 	afterChunk.Row = 1
 	const call = `{"role": "assistant", "tool_calls": [{"function": {"name": "submit", "arguments": {"answer": 4}}}]}`
+	beside := func(calls string) string {
+		return `{"role": "assistant", "content": "nurse", "tool_calls": [` + calls + `]}`
+	}
+	const submit = `{"function": {"name": "submit", "arguments": {"answer": "owl"}}}`
+	answered := row("", 1, user("2+2")+reply("4"))
+	later := func(messages string, change func(*Sample)) []*Sample {
+		s := row("", 1, messages)
+		s.Row = 1
+		change(s)
+		return []*Sample{answered, s}
+	}
 	for _, c := range []struct {
 		name           string
 		rows           []*Sample
@@ -26,6 +39,13 @@ func TestExcerptsOfARollout(t *testing.T) {
 		{"few-shot examples", []*Sample{row("", 1, user("1+1")+reply("2")+user("2+2")+reply("4"))}, "2+2", "4"},
 		{"later messages of the user", []*Sample{row("", 2, user("2+2")+reply("5")+user("No.")+reply("4"))}, "2+2", "4"},
 		{"a tool call as the answer", []*Sample{row("", 1, user("2+2")+call)}, "2+2", "submit 4"},
+		{"text beside a call", []*Sample{row("", 1, user("pet")+beside(submit))}, "pet", "submit owl"},
+		{"a call of format 1", []*Sample{row("", 1, user("pet")+beside(`{"name": "submit", "arguments": {"answer": "owl"}}`))}, "pet", "submit owl"},
+		{"two calls", []*Sample{row("", 1, user("pet")+beside(`{"function": {"name": "read", "arguments": {"id": 7}}},`+submit))}, "pet", "read 7; submit owl"},
+		{"text beside a refused call", later(reply("nurse"), func(s *Sample) { s.Info.Turns[0].Action = "invalid" }), "2+2", ""},
+		{"notes at the end", later(reply("notes"), func(s *Sample) { s.Info.Turns[0].Fold = &FoldInfo{} }), "2+2", "4"},
+		{"an unused reply at the end", later(reply("5"), func(s *Sample) { s.Info.Invalid = string(rollout.UnusedSuperseded) }), "2+2", "4"},
+		{"a last row without messages", later("", func(*Sample) {}), "2+2", ""},
 		{"after a fold", []*Sample{row("", 1, user("2+2")+reply("5")), row("", 1, user("notes")+reply("4"))}, "2+2", "4"},
 		{"a fold before the first reply", []*Sample{chunk, afterChunk}, "2+2", "4"},
 		{"two messages of the user", []*Sample{row("", 1, user("Be brief.")+user("2+2")+reply("4"))}, "2+2", "4"},

@@ -135,7 +135,7 @@ type TreeEntry struct {
 	Source string
 	Draw   int
 	// Prompt, Truth and Answer are excerpts on one line: of the user's message, of the task's ground truth, and
-	// of the last reply in the first rollout.
+	// of the last reply in the first rollout. Of a reply with tool calls, Answer has only the calls.
 	Prompt, Truth, Answer string
 	// Picture is the hash of the first picture in that message of the user, if it has one.
 	Picture string

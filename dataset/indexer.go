@@ -21,6 +21,8 @@ type indexer struct {
 	// folds has the folds of that tree that were counted, and rows the rows of the current rollout so far.
 	folds map[foldPlace]bool
 	rows  []*Sample
+	// excerpted is the last tree whose excerpts are complete.
+	excerpted rollout.TreeID
 	// excerptAgent is the agent whose rows give the current tree its excerpts.
 	excerptAgent string
 	// excerptFolded says that the first row of that tree is a fold, so a manager may have acted before the first reply.
@@ -80,8 +82,12 @@ func (b *indexer) sample(batch int, s *Sample) error {
 		return fmt.Errorf("rollout %s has no first row: %w", s.RolloutID, ErrIdentity)
 	}
 	e := &b.Rollouts[len(b.Rollouts)-1]
-	if len(b.Rollouts) == 1 || b.Rollouts[len(b.Rollouts)-2].Tree != e.Tree {
+	if b.excerpted != t.ID {
 		b.excerpts(t, s)
+		// Pages number the rollouts without the probes, so the answer of a probe is replaced.
+		if s.IsLastRow && !e.Probe {
+			b.excerpted = t.ID
+		}
 	}
 	if s.Kind != KindProbe {
 		t.ZeroSpread = s.Info.ZeroSpread

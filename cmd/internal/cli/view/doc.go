@@ -28,7 +28,7 @@
 // code.go shows tool calls and fenced blocks as code, changes.go the diffs of files, prompts.go what a task is
 // called, and heldout.go the evaluations of a training run. values.go says which values a tree has measured, and
 // valuesteps.go colours a rollout by them. names.go turns stored ids and reasons into the words of a job, or into
-// plain ones.
+// plain ones. taskcolumns.go has the columns of a rollout's task, and remarks.go what its rewards have said.
 //
 // R is the beginning of the id of the run. R~N is the evaluation in line N of its evaluations.jsonl, and has the pages
 // of the run with its rollouts (evaluationruns.go).
@@ -39,6 +39,7 @@
 //     each of its points is the mean of at least 20.
 //   - A training has curves for up to 24 metrics, and for the six sets of tasks that were evaluated most often.
 //     One line of charts stands above its table, so that the table begins on the first screen. A click opens the others.
+//   - Any other run has its metrics, timings and throughput below its table.
 //   - A task is shown by the last user message before the first turn, without a beginning of 40 bytes or more that
 //     all prompts of its source share. A cell keeps the first and the last 200 bytes of its text.
 //   - A comparison opens a task with the rollout of each side whose reward is nearest to the mean of that side.

@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"math"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -52,7 +51,7 @@ var functions = template.FuncMap{
 	"row":       func(p *runPage, r place) any { return rolloutRow{p, r} },
 	"job":       indented,
 	"unwrapped": unwrapped,
-	"fields":    fields,
+	"remarks":   remarksOf,
 	"unfenced":  func(s string) string { return fenceMark.ReplaceAllString(s, "") },
 	"deref":     func(x *float64) float64 { return *x },
 	"abs":       math.Abs,
@@ -68,19 +67,6 @@ func unwrapped(text string) string {
 		return v.Get("*").String()
 	}
 	return text
-}
-
-// fields writes a JSON object as "key: value, key: value", with its texts unescaped.
-func fields(raw json.RawMessage) string {
-	var all []string
-	for key, v := range gjson.ParseBytes(raw).ForEach {
-		text := v.Raw
-		if v.Type == gjson.String && v.Str != "" {
-			text = v.Str
-		}
-		all = append(all, strings.TrimPrefix(key.String()+": "+text, ": "))
-	}
-	return strings.Join(all, ", ")
 }
 
 // indented writes JSON for a person.

@@ -42,6 +42,8 @@ type rolloutPage struct {
 	Decoded bool
 	Label   taskLabel
 	Truth   string
+	// Columns is nil with OnlyNotes.
+	Columns *taskColumns
 	// DiffTurn and DiffToken say where the two rollouts differ first.
 	DiffTurn, DiffToken int
 	// DiffID is the id of that place on the page.
@@ -139,6 +141,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	byID := rowsByRollout(rows)
 	mine := byID[at.entry().ID]
 	p := s.headOf(a, at, mine)
+	p.Columns = columnsOf(rows, mine)
 	values := valuesOf(tree.Nodes)
 	p.Colours = coloursOf(rows)
 	if other == nil && values.measuresSteps(mine[0].Branch) {
@@ -199,7 +202,7 @@ func (s *Server) headOf(a *asked, at place, mine []*dataset.Sample) rolloutPage 
 	p := rolloutPage{
 		page: s.page(a, "rollout "+string(at.entry().ID)), Tree: at.tree().ID, Decoded: a.tok != nil,
 		Find: form.Get("q"), Order: form.Get("sort"), HasFolds: slices.ContainsFunc(mine, hasFoldTurns),
-		Label: a.Label(at.tree()), Truth: beginningOf(plainJSON(mine[0].Info.Task.Truth)),
+		Label: a.Label(at.tree()), Truth: beginningOf(plainJSON(mine[0].Info.Task.Truth), headBytes),
 	}
 	p.This = column{Entry: *at.entry(), Row: mine[0], Name: "this rollout", Changes: changesOfProgram(mine[len(mine)-1])}
 	p.This.WholeErrors = dataset.ErrorsOf(mine)
@@ -214,12 +217,12 @@ func (s *Server) headOf(a *asked, at place, mine []*dataset.Sample) rolloutPage 
 	return p
 }
 
-// beginningOf shortens a ground truth, which can have megabytes of tests.
-func beginningOf(text string) string {
-	if len(text) <= headBytes {
+// beginningOf shortens a ground truth or a column, which can have megabytes of tests.
+func beginningOf(text string, most int) string {
+	if len(text) <= most {
 		return text
 	}
-	end := runeStart(text, headBytes)
+	end := runeStart(text, most)
 	return fmt.Sprintf("%s … %s KB more are in the raw rows", text[:end], count((len(text)-end+1023)/1024))
 }
 

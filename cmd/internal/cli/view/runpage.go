@@ -134,7 +134,7 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 		p.Tasks, p.Total, p.Next = cut(all, after, func(t group) string { return string(t.Tree) })
 	}
 	if form.Has("fresh") {
-		s.render(w, "fresh", p)
+		s.render(w, "update", p)
 		return
 	}
 	if p.Searched {
@@ -324,14 +324,20 @@ type taskMarks struct {
 	First string
 	// More counts the rollouts that are left out.
 	More int
+	// Unanswered is the stop reason of the first rollout, unless the model or the environment has ended it. The last
+	// reply is then not known to be an answer.
+	Unanswered rollout.StopReason
 }
 
 // Marks returns the cell of a task. context is that of [runPage.Context].
 func (p *runPage) Marks(t group, context string) taskMarks {
 	out := taskMarks{More: max(0, len(t.Members)-maxMarks)}
 	var b strings.Builder
-	for _, at := range t.Members[:len(t.Members)-out.More] {
+	for i, at := range t.Members[:len(t.Members)-out.More] {
 		e := place{t.part, at}.entry()
+		if i == 0 && e.Stop != rollout.StopAnswered && e.Stop != rollout.StopEnvDone {
+			out.Unanswered = e.Stop
+		}
 		m := mark(*e)
 		if e.ID == "" {
 			fmt.Fprintf(&b, `<span class="mark %s" title="%s before its first turn">%s</span>`, m.Class, template.HTMLEscapeString(m.Words), m.Mark)

@@ -110,7 +110,7 @@ addEventListener("click", async (e) => {
 	link.replaceWith(...parts);
 });
 
-// Live updates: the numbers at the top change, and the tables only when the reader asks for new rows.
+// Live updates: the numbers change, and the tables only when the reader asks for new rows.
 const fresh = $("#fresh");
 let version;
 const changed = async (all) => {
@@ -136,6 +136,7 @@ const changed = async (all) => {
 	const opened = $("#more")?.open;
 	const scrolled = ["#workers", "#alarms"].map((id) => [id, $(id)?.scrollTop]);
 	fresh.innerHTML = text;
+	$("main > #below").replaceWith($("#below", fresh)); // the timings stand after the table
 	if (opened) $("#more").open = true;
 	for (const [id, offset] of scrolled) $(id)?.scrollTo({ top: offset, behavior: "instant" });
 	if (top < innerHeight / 2) scrollBy({ top: below.getBoundingClientRect().top - top, behavior: "instant" });

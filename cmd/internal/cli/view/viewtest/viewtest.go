@@ -48,6 +48,8 @@ type Run struct {
 	Text func(task, member int) [4]string
 	// Pictures returns the picture after the question, and the one after the answer of the tool. Default: none.
 	Pictures func(task, member int) (asked, answered rollout.Picture)
+	// Tool is the name of the tool. Default: add.
+	Tool string
 	// Arguments is the JSON of the tool call. Default: {}.
 	Arguments string
 	// Reward returns the reward of a rollout. Default: 1 for the even ones, except in task 0.
@@ -84,12 +86,13 @@ func render(to rollout.Tokens, m rollout.Message) rollout.Tokens {
 	return to.Append(Special)
 }
 
-func toolResult(text string) rollout.Message {
-	return rollout.Message{Role: rollout.RoleTool, Name: "add", Content: text}
+func (r Run) toolResult(text string) rollout.Message {
+	return rollout.Message{Role: rollout.RoleTool, Name: r.Tool, Content: text}
 }
 
 // Write writes the run to dir.
 func (r Run) Write(dir string) error {
+	r.Tool = cmp.Or(r.Tool, "add")
 	if r.Text == nil {
 		r.Text = func(task, member int) [4]string {
 			return [4]string{fmt.Sprintf("Add something to %d.", task), fmt.Sprintf("I add %d and %d.", task, member), fmt.Sprint(task + member), fmt.Sprintf("It is %d.", task+member*(member%2))}
@@ -160,7 +163,7 @@ func (r Run) tree(task int) dataset.Tree {
 	for member := range r.Size {
 		text = r.Text(task, member)
 		reward := r.Reward(task, member)
-		question, answer := rollout.User(text[0]), toolResult(text[2])
+		question, answer := rollout.User(text[0]), r.toolResult(text[2])
 		if r.Pictures != nil {
 			asked, answered := r.Pictures(task, member)
 			question, answer = question.WithPicture(asked), answer.WithPicture(answered)
@@ -179,7 +182,7 @@ func (r Run) tree(task int) dataset.Tree {
 
 // talk is a rollout of a call and an answer, with a refused call or a fold between them.
 func (r Run) talk(task rollout.Task, text [4]string, question, answer rollout.Message, reward float64, refused bool) rollout.State {
-	call := rollout.ToolCall{ID: "call_0", Name: "add", Arguments: json.RawMessage(cmp.Or(r.Arguments, `{}`))}
+	call := rollout.ToolCall{ID: "call_0", Name: r.Tool, Arguments: json.RawMessage(cmp.Or(r.Arguments, `{}`))}
 	calling := func(prefix rollout.Tokens, covers int) *rollout.Turn {
 		t := turn(prefix, text[1], covers)
 		t.Attempts = []rollout.Attempt{{Status: rollout.ParseOK, Call: call}}
@@ -195,7 +198,7 @@ func (r Run) talk(task rollout.Task, text [4]string, question, answer rollout.Me
 	if refused {
 		again := calling(prompt, 4)
 		again.Transition.Failure = &rollout.Failure{Class: rollout.FailureVisible, Cause: "tool_refused"}
-		s, prompt = s.WithMessages(says(toolResult("refused"))...).WithTurn(again), again.Context.Append(encode("refused")...)
+		s, prompt = s.WithMessages(says(r.toolResult("refused"))...).WithTurn(again), again.Context.Append(encode("refused")...)
 	}
 	if r.Fold {
 		record := rollout.User("Write notes: ").WithContentOf(question).WithContentOf(rollout.User(" ")).WithContentOf(answer)

@@ -1,0 +1,118 @@
+package view
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/dataset"
+	"focus/internal/fault/secret"
+	"focus/rollout"
+)
+
+// A page shows at most maxColumns columns of a task. They share columnBytes equally.
+const (
+	maxColumns  = 100
+	columnBytes = 48 << 10
+)
+
+// taskColumns are the columns of a task, as far as its run stores them.
+type taskColumns struct {
+	List []taskColumn
+	// More counts those that are left out.
+	More int
+	// Masked says that a secret was replaced.
+	Masked bool
+	// OnlyMeta says that the run has no episodes, and so only the columns of [dataset.TaskInfo].Meta.
+	OnlyMeta bool
+}
+
+type taskColumn struct {
+	Name, Text string
+	// Start is set if Text is shown only after a click.
+	Start string
+	// Pictures are those of the rollout whose hashes stand in the value.
+	Pictures []rollout.Picture
+}
+
+// columnsOf returns the columns that [dataset.Episode].Row has. tree has the rows of the group, and mine those of the
+// rollout. Only the first rollout of a group stores the task's row. That lacks pictures and large values, which are
+// in Meta.
+func columnsOf(tree, mine []*dataset.Sample) *taskColumns {
+	out := &taskColumns{OnlyMeta: true}
+	var row gjson.Result
+	for _, s := range tree {
+		if v := s.Info.Volatile; v != nil && v.Outline != nil {
+			out.OnlyMeta = false
+			row = gjson.GetBytes(v.Outline, "row")
+			break
+		}
+	}
+	var names []string
+	values := map[string]gjson.Result{}
+	for _, object := range []gjson.Result{row, gjson.ParseBytes(mine[0].Info.Task.Meta)} {
+		for key, value := range object.ForEach {
+			if name := key.String(); !values[name].Exists() {
+				names = append(names, name)
+				values[name] = value
+			}
+		}
+	}
+	out.More = max(0, len(names)-maxColumns)
+	names = names[:len(names)-out.More]
+	pictures := picturesOfRows(mine)
+	for _, name := range names {
+		out.add(name, values[name], columnBytes/len(names), pictures)
+	}
+	return out
+}
+
+// add appends a column with about most bytes of its value.
+func (all *taskColumns) add(name string, value gjson.Result, most int, pictures []rollout.Picture) {
+	c := taskColumn{Name: name, Text: textOfValue(value)}
+	for _, p := range pictures {
+		if strings.Contains(value.Raw, p.SHA256) {
+			c.Pictures = append(c.Pictures, p)
+		}
+	}
+	// Looking for secrets in megabytes of tests would take seconds.
+	var shown any = json.RawMessage(value.Raw)
+	if len(c.Text) > most {
+		c.Text = beginningOf(c.Text, most)
+		shown = c.Text
+	}
+	// The list keeps a column named agent or context from being taken for that key of a job, which is not masked.
+	wrapped, _ := json.Marshal([]any{map[string]any{name: shown}}) // the value was read from JSON
+	if masked, found := secret.Redact(wrapped); found.Keys != nil {
+		all.Masked = true
+		c.Text = textOfValue(gjson.GetBytes(masked, "0.@values.0"))
+	}
+	if !fitsInLine(c.Text) {
+		c.Start = shortened(c.Text) + " " // a value of only line breaks needs a start too
+	}
+	c.Text = visible(c.Text)
+	all.List = append(all.List, c)
+}
+
+// textOfValue returns JSON, and a string without its quotes and escapes unless it is empty.
+func textOfValue(v gjson.Result) string {
+	if v.Type == gjson.String && v.Str != "" {
+		return v.Str
+	}
+	return v.Raw
+}
+
+// picturesOfRows returns each picture that the model saw in some rows once.
+func picturesOfRows(rows []*dataset.Sample) (all []rollout.Picture) {
+	seen := map[string]bool{}
+	for _, s := range rows {
+		for _, p := range s.AllPictures() {
+			if !seen[p.SHA256] {
+				seen[p.SHA256] = true
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
