@@ -287,7 +287,8 @@ func (c *talk) addReply(st *step, s *dataset.Sample, k int, msgs []message, aske
 	}
 	if at >= 0 && next != at && !continues && c.beginsInPrompt(msgs[at], s, st.Info) {
 		st.Reply = &msgs[at]
-		st.ShowTokens = true
+		// The tokens repeat the text, so they are opened only for what they alone can show.
+		st.ShowTokens = st.ShowTokens || c.differs.row >= 0
 	}
 	switch {
 	case at >= 0 && next > at:

@@ -90,7 +90,7 @@ var fillers = strings.Fields("an and are as at be by for from has have in is it 
 // neededWords says which words a rollout may need after a fold. It reads its sources when they are first asked for.
 type neededWords struct {
 	truth func() wordSet
-	// notes has the kept notes of each other rollout of the tree that has succeeded.
+	// notes has the kept notes of each rollout of the tree that has succeeded. It is empty for such a rollout itself.
 	notes func() [][]string
 }
 
@@ -104,7 +104,7 @@ func neededWordsOf(mine []*dataset.Sample, successes [][]*dataset.Sample, tok To
 	readNotes := func() (all [][]string) {
 		for _, rows := range successes {
 			if rows[0].RolloutID == mine[0].RolloutID {
-				continue
+				return nil // it has succeeded without the words that only other notes have
 			}
 			if notes := keptTexts(rows, PlainDecoder(tok)); len(notes) > 0 {
 				all = append(all, notes)

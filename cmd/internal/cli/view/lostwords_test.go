@@ -105,6 +105,20 @@ func TestTheHeadOfAFoldNamesItsLostWords(t *testing.T) {
 	require.Equal(t, []string{"a A b c d e f g"}, marksIn(page))
 }
 
+func TestASuccessHasLostNoWordsOfOtherNotes(t *testing.T) {
+	r := runWithNotes(`null`, "Parcel 4411 is in Lisbon.", []string{"4411"}, []string{"Lisbon"})
+	addFolds := r.Edit
+	r.Edit = func(task int, tree *dataset.Tree) {
+		addFolds(task, tree)
+		tree.Nodes[2].State.Last().Transition.Outcome = new(1.0)
+	}
+	s := serve(t, Config{Runs: []string{made(t, r)}})
+	require.Equal(t, 2, whole(t, s, 0).facts().sum.Successes)
+	first, second := pagesOf(t, s)
+	require.Equal(t, []string{""}, marksIn(first))
+	require.Equal(t, []string{""}, marksIn(second))
+}
+
 func TestASuccessWithFewerFoldsGivesItsLastNotes(t *testing.T) {
 	needed := neededWords{truth: func() wordSet { return nil }, notes: func() [][]string { return [][]string{{"first", "last"}} }}
 	require.Equal(t, inSuccess, needed.afterFold(2)("last"))
