@@ -72,6 +72,14 @@ class CheckTest(PluginTest):
         trainer.save_model = lambda folder, **more: (save(folder, **more), load().save_pretrained(folder))
         self.assert_stops(trainer, "other weights")
 
+    def test_the_local_engine_gets_the_trainers_model_under_both_names(self):
+        for kind in "local", "tinylm":
+            trainer = self.trainer(disturbed(0.5), set={"policy.kind": kind})
+            self.assertEqual(trainer._policy()["policy.model"], trainer._folder)
+        trainer = self.trainer(disturbed(0.5), set={"policy.kind": "local"})
+        trainer.train()  # the check of logprobs would stop it if the embedded weights had sampled
+        self.assertEqual(trainer.state.global_step, 1)
+
     def test_only_the_local_engine_beside_16_bits_is_blamed_for_rounding(self):
         for bf16, server in (True, False), (False, False), (True, True):
             keys = {} if server else {"policy.kind": "tinylm"}
