@@ -55,7 +55,9 @@ func TestReadmeCommands(t *testing.T) {
 			quoted = strings.Trim(text, "\"\n")
 		}
 		line = strings.TrimSpace(line)
-		if line == "go test ./..." || !strings.HasPrefix(line, "focus ") && strings.Contains(stages, " readme '"+line+"'") {
+		runsInStage := strings.Contains(stages, " readme '"+line+"'")
+		makesFiles := strings.HasPrefix(line, "focus new ") // which later commands need
+		if line == "go test ./..." || runsInStage && !makesFiles {
 			continue
 		}
 		args, ours := strings.CutPrefix(strings.TrimPrefix(line, "go run ./cmd/"), "focus ")

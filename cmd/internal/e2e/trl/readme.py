@@ -3,10 +3,8 @@
     python cmd/internal/e2e/trl/readme.py README.md newest|oldest|unbounded|none
 
 The last argument names the releases of TRL. With `none`, the step with the trainer is left out.
-`focus serve` stands in for vLLM.
 """
 
-import contextlib
 import json
 import os
 import pathlib
@@ -14,7 +12,6 @@ import re
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
 
 from focus_rollouts import Episode, Run
 from recompute import check_pairs
@@ -24,18 +21,6 @@ WARNING = re.compile(r"^.*(?:warning: |Warning: .*\[[a-z-]+\]).*$", re.MULTILINE
 # Which of these warnings come depends on the order in which the rollouts end.
 EXPECTED_WARNINGS = ["[limit-reached]", "[reply-cut]", "[fold-cut]", "[fold-bad]", "[env-reward-constant]"]
 PROGRAM = os.environ.get("FOCUS") or pathlib.Path(sys.executable).with_name("focus")
-
-
-@contextlib.contextmanager
-def serving() -> Iterator[str]:
-    """Yields the URL of the embedded model."""
-    command = [PROGRAM, "serve", "--model", "quickstart/tinylm", "--addr", "127.0.0.1:0"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as server:
-        assert server.stdout
-        try:
-            yield next(url for line in server.stdout for url in re.findall(r"http://127\.0\.0\.1:\d+", line))
-        finally:
-            server.terminate()
 
 
 def run(script: str) -> subprocess.CompletedProcess[str]:
@@ -67,13 +52,6 @@ def check_groups(readme: str) -> None:
     assert f"{groups['sampled_tokens']:,} tokens for {groups['rollouts']}" in readme, groups
 
 
-def check_server(plain: str, served: str) -> None:
-    setup, _, _ = plain.rpartition("\nprint(")
-    with serving() as url:
-        run(setup + "\ndel test[2:]\n" + served.replace("http://127.0.0.1:8000", url))
-    assert Run("runs/run").summary()["scored"] == 16
-
-
 def check_training() -> None:
     (state,) = pathlib.Path("out").glob("checkpoint-*/trainer_state.json")
     steps = json.loads(state.read_text())["global_step"]
@@ -87,14 +65,13 @@ def check_training() -> None:
 
 def main(readme_path: str, releases: str) -> None:
     readme = pathlib.Path(readme_path).read_text()
-    plain, fold, tree, training, served = re.findall(r"^```python\n(.*?)^```$", readme, re.DOTALL | re.MULTILINE)
+    plain, fold, tree, training = re.findall(r"^```python\n(.*?)^```$", readme, re.DOTALL | re.MULTILINE)
     if releases == "none":
         training = ""
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         subprocess.run([PROGRAM, "new", "quickstart"], check=True, stdout=subprocess.DEVNULL)
         check_output(plain + fold + tree + training, releases)
-        check_server(plain, served)
         check_groups(readme)
         check_pairs(Run("runs/tree"), submitted_the_pet)
         if training:
