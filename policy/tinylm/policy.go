@@ -106,15 +106,37 @@ func newPolicy(dir fs.FS, c PolicyConfig) (*Policy, error) {
 		return nil, err
 	}
 	p := &Policy{Chat: chat, mode: defaults.Fill(c).Logprobs, loader: c.loader(), weights: &weights{requests: new(sync.WaitGroup)}}
-	sum := sha256.New()
-	m, err := p.loader.load(dir, sum)
+	m, err := c.firstModel(dir)
 	if err != nil {
 		return nil, err
 	}
-	p.weights.version = rollout.PolicyVersion("tinylm-" + hex.EncodeToString(sum.Sum(nil)[:6]))
+	p.weights.version = m.version
 	p.configHash = m.hashWith(chat.StopIDs())
-	p.weights.engine, err = NewEngine(m, c.Engine)
+	p.weights.engine, err = NewEngine(m.Model, c.Engine)
 	return p, err
+}
+
+// versionedModel is a model with the version that the hash of its weights gives it.
+type versionedModel struct {
+	*Model
+	version rollout.PolicyVersion
+}
+
+// bundledModel serves all policies of the process. It has too few weights for fused arithmetic.
+var bundledModel = sync.OnceValues(func() (versionedModel, error) { return loader{}.loadVersioned(Bundled()) })
+
+// firstModel returns the model that a policy begins with.
+func (c PolicyConfig) firstModel(dir fs.FS) (versionedModel, error) {
+	if c.Model == "" && c.Window == 0 {
+		return bundledModel()
+	}
+	return c.loader().loadVersioned(dir)
+}
+
+func (l loader) loadVersioned(dir fs.FS) (versionedModel, error) {
+	sum := sha256.New()
+	m, err := l.load(dir, sum)
+	return versionedModel{m, rollout.PolicyVersion("tinylm-" + hex.EncodeToString(sum.Sum(nil)[:6]))}, err
 }
 
 // Close stops the engine.
