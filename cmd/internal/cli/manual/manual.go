@@ -102,12 +102,22 @@ func (p Page) HasHeading(title string) bool { return slices.Contains(p.headings(
 
 var (
 	codeBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
-	heading   = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	heading   = regexp.MustCompile(`^#+ (.*)`)
 )
 
+// headings passes over code. It runs for each link to the page, and codeBlock would be too slow for that.
 func (p Page) headings() (titles []string) {
-	for _, m := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(p.text, ""), -1) {
-		titles = append(titles, m[1])
+	inCode := false
+	for line := range strings.SplitSeq(p.text, "\n") {
+		unindented := strings.TrimLeft(line, " ")
+		if inCode {
+			inCode = unindented != "```"
+			continue
+		}
+		inCode = strings.HasPrefix(unindented, "```")
+		if m := heading.FindStringSubmatch(line); m != nil {
+			titles = append(titles, m[1])
+		}
 	}
 	return titles
 }
