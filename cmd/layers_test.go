@@ -33,8 +33,10 @@ var layers = [][]string{
 	{"bench"},
 	{"cmd/internal/engine"},
 	{"cmd/internal/program"},
+	{"cmd/internal/job/order", "cmd/internal/job/rundir", "cmd/internal/job/starts", "cmd/internal/job/trial"},
+	{"cmd/internal/job/method"},
 	{"cmd/internal/job"},
-	{"cmd/internal/training", "cmd/internal/cluster"},
+	{"cmd/internal/training", "cmd/internal/cluster", "cmd/internal/job/kinds"},
 	{"cmd/internal/cli/metrics", "cmd/internal/cli/heapgoal"},
 	{"cmd/internal/cli/bench", "cmd/internal/cli/doctor", "cmd/internal/cli/evaluate", "cmd/internal/cli/export", "cmd/internal/cli/manual", "cmd/internal/cli/serve", "cmd/internal/cli/view"},
 	{"cmd/internal/cli", "cmd/internal/messagetypes"},
@@ -132,6 +134,13 @@ func TestImportsPointDown(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The viewer and the metrics read a run through rundir. Its layer lets it import the engine's tally, and so the engine too.
+func TestTheFolderOfARunKnowsNoEngine(t *testing.T) {
+	rundir, ok := packages(t)["cmd/internal/job/rundir"]
+	require.True(t, ok)
+	assert.NotContains(t, rundir.Imports, "focus/cmd/internal/engine")
 }
 
 // Such a test would compile and link the whole program after each edit of its package.
