@@ -1,4 +1,7 @@
-"""Shows the progress of `play`. Terminals and notebooks both overwrite a line after a carriage return."""
+"""Shows the progress of `play`. Terminals and notebooks both overwrite a line after a carriage return.
+
+The program writes the figures, in progressParts of cmd/internal/cli/progress.go.
+"""
 
 from __future__ import annotations
 
