@@ -142,9 +142,11 @@ type stepped struct {
 	Refused         bool
 	Broke           *workerError
 	// LateScore says that get_reward reached the time limit after a tool had ended the episode.
-	LateScore   bool            `json:"late_score"`
-	MistakeTurn json.RawMessage `json:"mistake_turn"`
-	Metrics     rollout.Metrics
+	LateScore bool `json:"late_score"`
+	// ReturnedNone says that get_reward was called, and has returned None.
+	ReturnedNone bool            `json:"returned_none"`
+	MistakeTurn  json.RawMessage `json:"mistake_turn"`
+	Metrics      rollout.Metrics
 	// Guesses are new warnings about what the class leaves undeclared.
 	Guesses []string
 	// Replay says why the session cannot go on as a copy, or with one. Then nothing else is set.

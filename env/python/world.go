@@ -60,6 +60,9 @@ type World struct {
 
 	// paidByStep and paidAtEnd say that step and get_reward have given a reward other than 0.
 	paidByStep, paidAtEnd atomic.Bool
+	// nones counts the calls of get_reward that have returned None, and hasOutcome says that one has given a number.
+	nones      atomic.Int64
+	hasOutcome atomic.Bool
 	// copyRefused says that a worker has found state outside the objects, or could not copy one.
 	copyRefused atomic.Bool
 	// openingChecked says that a row without a prompt was not refused.
@@ -124,6 +127,7 @@ func (w *World) Abilities() env.Abilities {
 	defer w.mu.Unlock()
 	a := env.Abilities{Probe: w.probe, Tools: w.shownTools(), Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
 	a.Metrics = w.metrics
+	a.Close = w.close
 	a.ReadsColumn = w.readsColumn
 	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"
@@ -273,6 +277,7 @@ func (w *World) describe() {
 // noteRewards warns once both step and get_reward have given a reward. get_reward may just return the sum of the
 // steps, which would then count twice.
 func (w *World) noteRewards(a stepped) {
+	w.noteOutcome(a)
 	if !w.loaded.AddsReward {
 		return
 	}

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from typing import IO, Any, Unpack
 
 from ._protocol._wire import JobError
-from ._running import _caller, _program
+from ._running import _caller, _interrupts, _program
 from ._running._bar import Bar
 from ._settings import _keys, _tasks
 from ._settings._keys import JobKeys
@@ -38,6 +38,7 @@ _ending: list[subprocess.Popen[bytes]] = []
 """The programs that were interrupted, and may still close their files."""
 
 
+@_interrupts.explained(_interrupts.after_play)
 def play(
     job: Path | Mapping[str, Any] | None = None,
     *,

@@ -23,7 +23,7 @@ import pyarrow as pa
 from ._protocol import _warnings, _wire
 from ._protocol._wire import JobError
 from ._rows._pictures import File, fetch_picture
-from ._running import _across, _caches, _caller, _program
+from ._running import _across, _caches, _caller, _interrupts, _program
 from ._settings import _folders, _guesses, _tasks
 from ._settings._keys import JobKeys, Keys
 from .batch import Batch
@@ -234,6 +234,7 @@ class Job:
         """Returns the warnings of the run so far, also those from before a restart. Each has a `code` and a `text`."""
         return list(self._json("GET /v1/warnings")["notices"])
 
+    @_interrupts.explained(_interrupts.after_job)
     def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
         """Waits for whole groups of the job's own tasks, and returns them.
 
@@ -247,6 +248,7 @@ class Job:
         with self._receipt() as route:
             return self._batch(route, body, timeout)
 
+    @_interrupts.explained(_interrupts.after_job)
     def play(
         self, rows: Rows, *, source: str = "", timeout: float | None = None, across_updates: bool = False
     ) -> Batch:
@@ -279,6 +281,7 @@ class Job:
         """Records the figures of an asynchronous trainer's groups as one step, and returns its metrics."""
         return dict(self._json("POST /v1/steps", step)["metrics"])
 
+    @_interrupts.explained(_interrupts.after_job)
     def evaluate(
         self,
         tasks: Path | Rows | None = None,
@@ -311,9 +314,7 @@ class Job:
             if tasks is not None:
                 body = {**body, **held.enter_context(self._rows(tasks))}
             report: _messages.EvaluateReply = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
-        codes = {notice["text"]: notice["code"] for notice in report.get("notices") or ()}
-        for text in report.get("warnings") or ():  # the evaluation is a run of its own, and has applied its rules
-            _warnings.warn(codes.get(text, ""), text, log_format=_warnings.log_format_of(self))
+        _warnings.warn_of_evaluation(self, report)
         return Evaluation._of(report)
 
     def open_rollout(self, *, timeout: float | None = None) -> Rollout:
@@ -409,10 +410,7 @@ class Job:
             yield {"rows": records}
 
     def _warn_of_values(self, tables: list[_tasks.Table]) -> None:
-        for text in self._keys.converted(tables):
-            if text not in self._warned:
-                _warnings.warn_and_record(self, "task-values", text)
-                self._warned.append(text)
+        _warnings.warn_of_new(self, "task-values", self._keys.converted(tables), self._warned)
 
     @contextlib.contextmanager
     def _receipt(self) -> Iterator[str]:

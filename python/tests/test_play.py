@@ -6,11 +6,13 @@ import io
 import json
 import os
 import pathlib
+import re
 import select
 import signal
 import subprocess
 import sys
 import tempfile
+import traceback
 import unittest
 import unittest.mock
 
@@ -63,6 +65,61 @@ class PlayTest(unittest.TestCase):
     def interrupt(self, **keys):
         with unittest.mock.patch.dict(os.environ, INTERRUPT_AT="2"), self.assertRaises(KeyboardInterrupt):
             self.play(**keys)
+
+    def test_ctrl_c_says_how_to_go_on_and_shows_no_frame_of_focus(self):
+        for keys, advice in [
+            ({"out": "kept"}, "in kept. The same call continues"),
+            ({"out": "kept", "replace": True}, "without replace=True"),
+            ({}, "reuses the replies"),
+        ]:
+            shown = ""
+            try:
+                with unittest.mock.patch.dict(os.environ, INTERRUPT_AT="2"):
+                    self.play(**keys)
+            except KeyboardInterrupt:
+                shown = traceback.format_exc()
+            self.assertIn(advice, shown)
+            self.assertIn("in score", shown)
+            self.assertNotRegex(shown, "focus_rollouts/|focus_worker/")
+
+    def test_a_get_reward_that_gives_nothing_is_named(self):
+        class Game:
+            def reset(self, **row):
+                pass
+
+            def step(self, reply: str):
+                return "", 0.0, True
+
+        class Misnamed(Game):
+            def get_rewards(self):
+                return 1.0
+
+        class Helper(Game):
+            def step(self, reply: str):
+                return "", self.reward(), True
+
+            def reward(self):
+                return 1.0
+
+        class Silent(Game):
+            def get_reward(self):
+                pass
+
+        class Partial(Game):
+            def reset(self, answer, **row):
+                self.answer = answer
+
+            def get_reward(self):
+                return self.answer or None
+
+        for env, want in {
+            Misnamed: ["Misnamed.get_rewards gives no reward"],
+            Silent: ["Silent.get_reward has only returned None"],
+            Helper: [],
+            Partial: [],
+        }.items():
+            stored = (play(JOB, tasks=ROWS, env=env).path / "warnings.json").read_text()
+            self.assertEqual(re.findall(r"\w+\.\w+ (?:gives no reward|has only returned None)", stored), want)
 
     def test_an_interrupted_call_goes_on_and_gives_the_rows_of_focus_run(self):
         pathlib.Path("tasks.jsonl").write_text("\n".join(map(json.dumps, ROWS)))

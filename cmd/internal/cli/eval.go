@@ -129,7 +129,7 @@ func runEval(c *cobra.Command, r *job.Registry, file string, o evalOptions) erro
 	// The models of one evaluation have many warnings in common, which are shown once.
 	warnings := notice.New(evals[0].plan.Config.Warnings)
 	show := newProgress(c.ErrOrStderr(), o.quiet)
-	warnings.Listen(show.warn)
+	warnings.ShowWith(show.warn)
 	var ended error
 	for _, e := range evals {
 		e.plan.Warnings.Forward(warnings)

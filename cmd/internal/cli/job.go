@@ -213,6 +213,7 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 		}
 	})
 	if err == nil {
+		plan.FromPython = o.isFromPython(file)
 		err = o.play(playing, c, plan, api.Session, process)
 	}
 	process.End(failure(err))
@@ -265,6 +266,9 @@ func (o *jobOptions) readStdin(stdin io.Reader) error {
 	return err
 }
 
+// isFromPython reports whether the Python package has started a job that has no file.
+func (o jobOptions) isFromPython(file string) bool { return o.stdin && file == os.DevNull }
+
 // openCaller takes over the socket that the Python package has passed, so that no child process inherits it.
 // It returns nil for 0.
 func openCaller(fd uintptr) (*net.UnixConn, error) {
@@ -289,7 +293,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, plan *job.Plan, 
 	plan.Caller = o.caller
 	plan.Notice = c.ErrOrStderr()
 	show := newProgress(c.ErrOrStderr(), false)
-	plan.Warnings.Listen(func(w notice.Warning) {
+	plan.Warnings.ShowWith(func(w notice.Warning) {
 		if !training.ShownByTrainer(w) {
 			show.warn(w)
 		}
@@ -355,6 +359,7 @@ func (o jobOptions) evaluate(ctx context.Context, r *job.Registry, file, dir str
 		e.plan.Policy = p
 		e.plan.Trainer = o.trainer
 		e.plan.Caller = o.caller
+		e.plan.FromPython = o.isFromPython(file)
 		e.plan.Rollouts = o.rollouts
 		e.dir = dir
 		if o.owner != nil {

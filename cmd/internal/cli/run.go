@@ -127,7 +127,7 @@ func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
 	show, dir, opened := newProgress(c.ErrOrStderr(), o.quiet), plan.Out(o.Out), false
 	var endView func()
 	o.Stop, o.Report = stop, show.report
-	plan.Warnings.Listen(show.warn)
+	plan.Warnings.ShowWith(show.warn)
 	o.Opened = func(*job.Live) (err error) {
 		if opened = true; o.watch != "" {
 			endView, err = watchRun(c, o.watch, dir)

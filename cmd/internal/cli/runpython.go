@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/fault/notice"
@@ -112,7 +113,8 @@ func (p pythonRun) withOut(advice, dir string) string {
 
 func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error {
 	plan.Caller = p.caller
-	plan.Warnings.Listen(p.events.warn)
+	plan.FromPython = p.file == os.DevNull
+	plan.Warnings.ShowWith(p.events.warn)
 	plan.Warnings.WarnEach(notice.TaskValues, p.request.Converted...)
 	o := job.Options{Out: dir, Resume: !p.Replace, Replace: p.Replace, Reuse: p.Reuse, Stop: ctx.Done(), ChecksComplete: true}
 	if !p.quiet {
@@ -122,6 +124,10 @@ func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error
 	sum, err := RunWithMetrics(ctx, plan, o, p.events)
 	if err == nil && (sum.Stopped || ctx.Err() != nil) {
 		return &exit{ExitInterrupt, fmt.Errorf("a signal has stopped the run in %s; --resume continues it", dir)}
+	}
+	// Python prints no summary, and a limit that the job has set itself gives no warning if most rollouts stay below it.
+	if _, limited := tally.MainLimit(sum.Stops); !p.quiet && limited > 0 {
+		p.events.note("stops: " + causes(sum.Stops))
 	}
 	if !p.quiet && sum.Elapsed >= worthTuning.Seconds() {
 		for _, l := range timeLines(sum.Progress) {

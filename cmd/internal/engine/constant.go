@@ -244,10 +244,19 @@ func (c *ConstantRewards) warn(to *notice.Channel, due func(*watchedReward) bool
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, w := range c.watched {
+		// A full context has a warning of its own, and a second one would only repeat it.
+		if w.endsAtFullContext() && to.Shows(notice.LimitReached) && !to.StopsAt(w.code()) {
+			continue
+		}
 		if !w.Works && due(w) {
 			to.WarnAbout(w.code(), w.source+" "+w.Reward, w.warning())
 		}
 	}
+}
+
+// endsAtFullContext reports whether a full context explains why the reward has found no success.
+func (w *watchedReward) endsAtFullContext() bool {
+	return 2*w.count.Limits.Ended[rollout.StopContextFull] > w.count.Finished && w.OtherForm == "" && w.Value <= 0
 }
 
 func (w *watchedReward) code() notice.Code {

@@ -56,9 +56,8 @@ func TestTheAdvisorWaitsForEnoughTreesBeforeItCallsThemWasteful(t *testing.T) {
 	a := advisorOf(t)
 	var p rundir.Progress
 	p.Shapes = tally.Shapes{Trees: 5, Rollouts: 100, Effective: 10, Tokens: 1000, AsPlanned: 5}
-	a.warnOfShapes(p, 6)
-	require.Empty(t, a.plan.Warnings.Texts())
-	a.warnOfShapes(p, 5)
+	require.Empty(t, a.shapeWarnings(p, 6))
+	a.plan.Warnings.Add(a.shapeWarnings(p, 5)...)
 	require.Len(t, a.plan.Warnings.Texts(), 1)
 	require.Contains(t, a.plan.Warnings.Texts()[0], "the trees waste much of their sampling")
 }

@@ -18,7 +18,7 @@ func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 		return "" // no advantage comes from a reward
 	case a.hasHindsight:
 		cause = fmt.Sprintf("search %q chooses its forks by what was sampled after them", s.Name)
-		cure = "use `search: pairs`, or plain groups with `credit: rloo`"
+		cure = "use `search: pairs`"
 	case s.OffAnchor():
 		cause = "search.proposal lets a trainer correct each token, but not the turns that follow it"
 		cure = "remove that key"
@@ -49,7 +49,7 @@ func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 	default:
 		return ""
 	}
-	return fmt.Sprintf("%s. A training can then make a better move rarer. For an unbiased gradient, %s; see `focus help reference/gradients`", cause, cure)
+	return fmt.Sprintf("%s. A training can then make a better move rarer. For an unbiased gradient, %s; see `focus help reference/gradients`", cause, a.plan.worded(cure))
 }
 
 // choosesWithHindsight reports whether the search chooses its forks by what was sampled after them, in a way that can

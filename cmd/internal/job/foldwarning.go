@@ -4,36 +4,38 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 
-// The run warns if more than one in badFoldShare of its folds has unusable notes, or if such notes have ended more than
-// one in badFoldShare of its rollouts.
-const badFoldShare = 10
-
-// badFoldWarning returns a warning with the share of folds whose notes are unusable, and an example. The result is
-// empty if there are only a few such folds, and no rollout has gone on unfolded after one.
-func (ss Sources) badFoldWarning(p rundir.Progress) string {
+// badFoldLoss counts the folds whose notes are unusable, or the rollouts that such notes have ended if their share is
+// larger.
+func (ss Sources) badFoldLoss(p rundir.Progress) loss {
 	bad, ended := p.Notes.Bad(), p.Stops[rollout.StopFoldFailed]
-	areMany := bad*badFoldShare > p.Notes.Count || min(bad, ended)*badFoldShare > p.Finished
-	tooEarly := p.Notes.Count < enoughEnds && p.InFlight > 0
-	if !areMany && p.Notes.Discarded == 0 || tooEarly {
-		return ""
+	l := loss{Warning: notice.Warning{Code: notice.FoldBad}, lost: bad, all: p.Notes.Count, rollouts: p.Notes.Rollouts}
+	if bad == 0 {
+		return l
 	}
-	text := p.Notes.BadText()
+	text, advice := p.Notes.BadText(), ss.FoldAdvice()
 	if ended > 0 {
 		text += fmt.Sprintf(", and %d of %d rollouts ended as fold_failed", ended, p.Finished)
 	}
 	if p.Notes.Discarded > 0 {
 		text += fmt.Sprintf(". After %d of these folds the rollout went on unfolded", p.Notes.Discarded)
 	}
-	if ended > 0 {
-		text += ". To go on unfolded while the context has room, raise agent.max_fold_failures"
+	if endedByNotes := min(bad, ended); endedByNotes*l.all > bad*p.Finished {
+		// If a rollout has many folds, rare bad notes end many rollouts. Better notes then help less than going on.
+		if !l.matters() {
+			advice = ss[0].Plan.worded("To go on unfolded while the context has room, raise agent.max_fold_failures")
+		}
+		l.lost, l.all = endedByNotes, p.Finished
 	}
-	return text + ". " + ss.FoldAdvice() + exampleSentence("The first, ", p.First.Notes)
+	l.Text = text + ". " + advice + exampleSentence("The first, ", p.First.Notes)
+	return l
 }
 
 // FoldAdvice says what to change in the job if the model writes unusable notes in its folds.
@@ -41,7 +43,7 @@ func (ss Sources) FoldAdvice() string {
 	hasManager := func(s *Source) bool { return contexts.Manages(s.agent.Context) }
 	switch {
 	case slices.ContainsFunc(ss, (*Source).lacksGuidedFold):
-		return "If the model was not trained to write these notes, use `context: {kind: summarize, guided: true}`"
+		return ss[0].Plan.worded("If the model was not trained to write these notes, use `context: {kind: summarize, guided: true}`")
 	case slices.ContainsFunc(ss, hasManager):
 		return "Use a larger model, or a context manager without notes, such as mask_observations"
 	}
@@ -57,15 +59,57 @@ func (s *Source) lacksGuidedFold() bool {
 	return contexts.Manages(s.agent.Context)
 }
 
-// foldWarning returns a warning if limits have ended rollouts during a fold, and names the keys to change. Otherwise
-// the result is empty.
-func foldWarning(p rundir.Progress) string {
-	if p.CutInFold == 0 {
-		return ""
+// foldLoss counts the rollouts of the source that a limit has ended during a fold, or right after one.
+func (s *Source) foldLoss(t *tally.Tally) loss {
+	advice := s.cutNotesAdvice(t)
+	if 2*min(t.Stops[rollout.StopFoldFailed], t.CutInFold-t.Stops[rollout.StopFoldStuck]) <= t.CutInFold {
+		advice = "What stays after the fold fills the model's window: " + s.keepLessAdvice()
 	}
-	advice := "Raise context.max_reply_tokens (for prefix_summary, context.reserve_tokens too) or agent.max_rollout_tokens, or use a model with a larger window. In Python, raise max_tokens of c.ask, or shorten its question"
-	if p.Stops[rollout.StopFoldStuck] > 0 || p.Stops[rollout.StopFoldFailed] < p.CutInFold {
-		advice = "What stays after the fold fills the model's window: lower env.limits.result_bytes, or context.keep, context.keep_recent_tokens or context.max_reply_tokens"
+	text := fmt.Sprintf("a limit ended %d of %d rollouts%s at a fold. %s", t.CutInFold, t.Finished, s.ofSource(), s.Plan.worded(advice))
+	return lossOfRollouts(notice.FoldCut, s.Plan.Source, t.CutInFold, t.Finished, text)
+}
+
+// cutNotesAdvice names the limit that has truncated the notes.
+func (s *Source) cutNotesAdvice(t *tally.Tally) string {
+	// The budget of a rollout leaves notes at least half of its rest, so it cuts them only in its second half.
+	if budget := s.Plan.Config.Agent.MaxRolloutTokens; budget > 0 && 2*t.Limits.SampledAtFold >= budget*t.CutInFold {
+		return fmt.Sprintf("Raise agent.max_rollout_tokens (now %d)", budget)
 	}
-	return fmt.Sprintf("a limit ended %d of %d rollouts at a fold. %s. Their training sequences are marked as truncated, and credit.overlong says how they are trained", p.CutInFold, p.Finished, advice)
+	if _, ok := managerOf[*contexts.Summarize](s); ok {
+		return "Raise context.max_reply_tokens"
+	}
+	if m, ok := managerOf[*contexts.PrefixSummary](s); ok {
+		if c := m.Config(); c.MaxReplyTokens > 0 && c.MaxReplyTokens < c.ReserveTokens*4/5 {
+			return "Raise max_reply_tokens of prefix_summary"
+		}
+		return "Raise context.reserve_tokens"
+	}
+	if s.Plan.hasProgram() {
+		return "Raise the max_tokens that the program asks for"
+	}
+	return "Raise the limit of tokens with which the context manager asks for notes, such as max_tokens of c.ask"
+}
+
+// keepLessAdvice names the setting that decides how much of the conversation stays after a fold.
+func (s *Source) keepLessAdvice() string {
+	if m, ok := managerOf[*contexts.Summarize](s); ok && m.Config().KeepTurns > 0 {
+		return "lower context.keep_turns"
+	}
+	if _, ok := managerOf[*contexts.PrefixSummary](s); ok {
+		return "lower context.keep_recent_tokens"
+	}
+	if m, ok := managerOf[*contexts.KeepRecent](s); ok && m.Keep > 1 {
+		return "lower context.keep"
+	}
+	return "shorten the results of tools with env.limits.result_bytes"
+}
+
+// managerOf returns the first context manager of a source that has the type M.
+func managerOf[M any](s *Source) (manager M, ok bool) {
+	for _, member := range contexts.Members(s.agent.Context) {
+		if m, ok := contexts.As[M](method.BaseOf(member.Manager)); ok {
+			return m, true
+		}
+	}
+	return manager, false
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,29 +9,42 @@ import (
 	"focus/cmd/internal/engine/foldcheck"
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
+	contexts "focus/context"
 	"focus/rollout"
 )
 
 func TestAJobNamesTheLimitThatEndedAFold(t *testing.T) {
+	summarize, err := contexts.NewSummarize(contexts.SummarizeConfig{})
+	require.NoError(t, err)
+	cutNotes := rollout.State{Stop: rollout.StopFoldFailed, Truncated: true}
+	stuck := rollout.State{Stop: rollout.StopFoldStuck, Compactions: 1}
 	for _, c := range []struct {
-		name   string
-		end    rollout.State
-		advice string
+		name            string
+		manager         contexts.Manager
+		end             rollout.State
+		budget, sampled int
+		advice          string
 	}{
-		{"the notes were cut", rollout.State{Stop: rollout.StopFoldFailed, Truncated: true}, "Raise context.max_reply_tokens"},
-		{"the notes fill the window", rollout.State{Stop: rollout.StopFoldStuck, Compactions: 1}, "What stays after the fold"},
-		{"the model wrote no notes", rollout.State{Stop: rollout.StopFoldFailed}, ""},
-		{"a full window, no fold", rollout.State{Stop: rollout.StopContextFull, Truncated: true}, ""},
+		{name: "the notes were cut", manager: summarize, end: cutNotes, advice: "Raise context.max_reply_tokens"},
+		{name: "the budget has room", manager: summarize, end: cutNotes, budget: 100, sampled: 49, advice: "Raise context.max_reply_tokens"},
+		{name: "the budget is used", manager: summarize, end: cutNotes, budget: 100, sampled: 50, advice: "Raise agent.max_rollout_tokens (now 100)"},
+		{name: "a result fills the window", manager: summarize, end: stuck, advice: "env.limits.result_bytes"},
+		{name: "kept messages fill it", manager: &contexts.KeepRecent{Keep: 4}, end: stuck, advice: "lower context.keep"},
+		{name: "the model wrote no notes", manager: summarize, end: rollout.State{Stop: rollout.StopFoldFailed}},
+		{name: "a full window, no fold", manager: summarize, end: rollout.State{Stop: rollout.StopContextFull, Truncated: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var count tally.Counters
 			count.Rollout(rollout.State{Stop: rollout.StopAnswered}, nil)
 			count.Rollout(c.end, nil)
-			text := foldWarning(rundir.Progress{Tally: new(tally.Totals).End(&count)})
-			if c.advice == "" {
-				require.Empty(t, text)
-			} else {
-				require.Contains(t, text, "a limit ended 1 of 2 rollouts at a fold. "+c.advice)
+			counts := new(tally.Totals).End(&count)
+			counts.Limits.SampledAtFold = c.sampled
+			s := Source{Plan: &Plan{Config: Config{Agent: Agent{MaxRolloutTokens: c.budget}}}}
+			s.agent.Context = c.manager
+			l := s.foldLoss(&counts)
+			require.Equal(t, c.advice != "", l.matters())
+			if c.advice != "" {
+				require.Regexp(t, `^a limit ended 1 of 2 rollouts at a fold\. [^.]*`+regexp.QuoteMeta(c.advice)+"$", l.Text)
 			}
 		})
 	}
@@ -38,23 +52,21 @@ func TestAJobNamesTheLimitThatEndedAFold(t *testing.T) {
 
 func TestAFewBadFoldsGiveNoWarning(t *testing.T) {
 	for name, c := range map[string]struct {
-		folds, bad, ended int
-		running, warns    bool
+		bad, ended int
+		advice     string
 	}{
-		"a tenth":                  {folds: 100, bad: 10},
-		"more":                     {folds: 100, bad: 11, running: true, warns: true},
-		"too early":                {folds: 19, bad: 19, running: true},
-		"one rollout of ten ends":  {folds: 100, bad: 1, ended: 1},
-		"two end":                  {folds: 100, bad: 2, ended: 2, warns: true},
-		"a limit has ended others": {folds: 100, bad: 1, ended: 5},
+		"a tenth":                  {bad: 10},
+		"more":                     {bad: 11, advice: "Change how"},
+		"one rollout of ten ends":  {bad: 1, ended: 1},
+		"two end":                  {bad: 2, ended: 2, advice: "raise agent.max_fold_failures"},
+		"a limit has ended others": {bad: 1, ended: 5},
 	} {
 		var p rundir.Progress
 		p.Finished = 10
 		p.Stops = map[rollout.StopReason]int{rollout.StopFoldFailed: c.ended}
-		p.Notes = tally.Notes{Count: c.folds, Faults: map[foldcheck.Fault]int{foldcheck.Empty: c.bad}}
-		if c.running {
-			p.InFlight = 1
-		}
-		require.Equal(t, c.warns, Sources{}.badFoldWarning(p) != "", name)
+		p.Notes = tally.Notes{Count: 100, Faults: map[foldcheck.Fault]int{foldcheck.Empty: c.bad}}
+		l := Sources{{Plan: &Plan{}}}.badFoldLoss(p)
+		require.Equal(t, c.advice != "", l.matters(), name)
+		require.Contains(t, l.Text, c.advice, name)
 	}
 }

@@ -3,107 +3,129 @@ package job
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
-	"strings"
 
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/method"
-	"focus/cmd/internal/job/rundir"
+	contexts "focus/context"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 
-// The run warns if more than one in cutShare of its rollouts has a truncated reply.
-const cutShare = 10
-
-// warnOfLimits warns, for each source, of the limits that truncate its replies or end its rollouts or sub-agents.
-func (r *running) warnOfLimits(p rundir.Progress) {
-	channel := r.live.Plan.Warnings
-	areEnough := func(n int) bool { return n >= enoughEnds || p.InFlight == 0 }
-	for _, s := range r.live.Sources {
-		t, ofSource := &p.Tally, ""
-		if name := s.Plan.Source; name != "" {
-			t = p.Sources[name]
-			ofSource = " of " + name
+// withCounts returns each source that has begun, with its counts.
+func (ss Sources) withCounts(all *tally.Tally) iter.Seq2[*Source, *tally.Tally] {
+	return func(yield func(*Source, *tally.Tally) bool) {
+		for _, s := range ss {
+			t := all
+			if s.Plan.Source != "" {
+				t = all.Sources[s.Plan.Source]
+			}
+			if t != nil && !yield(s, t) {
+				return
+			}
 		}
-		if t == nil {
-			continue
-		}
-		if p.InFlight > 0 {
-			ofSource += " so far" // the run keeps this text, and its counts do not grow
-		}
-		// An evaluation reports its truncated replies itself.
-		if areEnough(t.Finished) && !r.Evaluates {
-			channel.Warn(notice.ReplyCut, s.cutWarning(t, ofSource))
-		}
-		if areEnough(t.Scored + t.WithoutScore()) {
-			channel.WarnAbout(notice.LimitReached, "rollouts "+s.Plan.Source, s.limitWarning(t, ofSource))
-		}
-		if areEnough(t.SubAgentCount()) {
-			channel.WarnAbout(notice.LimitReached, "sub-agents "+s.Plan.Source, s.subAgentWarning(t, ofSource))
-		}
-		channel.WarnAbout(notice.LimitReached, "nesting "+s.Plan.Source, nestingWarning(t, ofSource))
 	}
 }
 
-// cutWarning returns a warning if many rollouts of the source have a truncated reply. Otherwise the result is empty.
-func (s *Source) cutWarning(t *tally.Tally, ofSource string) string {
-	if t.Cut*cutShare <= t.Finished {
+// ofSource returns the words that follow "rollouts" in a warning about a source of a mixture.
+func (s *Source) ofSource() string {
+	if s.Plan.Source == "" {
 		return ""
 	}
-	limits := s.needs.limit(s.Plan.Config.Agent)
-	if a, isLoop := s.Player.(loop); isLoop {
-		limits.MaxTokens = a.MaxReplyTokens()
-	}
-	advice := "Raise " + replyLimits(limits)
-	if path := method.ManagerWithLimit(s.agent.Context, limits.MaxTokens); path != "" {
-		advice = fmt.Sprintf("Raise max_tokens of the context manager %s (now %d)", path, limits.MaxTokens)
-	}
-	for _, key := range tokenBudgets(limits) {
-		advice += " or " + key
-	}
-	if s.Plan.hasProgram() {
-		advice += " or the max_tokens that the program asks for"
-	}
-	advice += ": a model that reasons needs thousands"
-	if 2*t.Stops[rollout.StopContextFull] > t.Cut {
-		advice = t.Limits.Cure(rollout.StopContextFull)
-	}
+	return " of " + s.Plan.Source
+}
+
+// cutLoss counts the rollouts of the source that have a truncated reply.
+func (s *Source) cutLoss(t *tally.Tally) loss {
+	advice := s.cutAdvice(t)
 	if invalid := t.Limits.InvalidBeforeCut.Advice(t.Cut); invalid != "" {
 		advice = invalid + invalidCallExample(t)
 	}
 	if 2*t.Loops.Replies > t.Cut {
 		advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help jobs`", t.Loops.Replies)
 	}
-	return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how they are trained", t.Cut, t.Finished, ofSource, advice)
+	text := fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s", t.Cut, t.Finished, s.ofSource(), advice)
+	return lossOfRollouts(notice.ReplyCut, s.Plan.Source, t.Cut, t.Finished, text)
 }
 
-// limitWarning returns a warning if limits have ended most rollouts of the source between two replies. Otherwise the
-// result is empty.
-func (s *Source) limitWarning(t *tally.Tally, ofSource string) string {
+// cutAdvice names the limit that has truncated most replies.
+func (s *Source) cutAdvice(t *tally.Tally) string {
+	if 2*t.Stops[rollout.StopContextFull] > t.Cut {
+		return s.Plan.worded(s.fullContextAdvice())
+	}
+	limits := s.needs.limit(s.Plan.Config.Agent)
+	if a, isLoop := s.Player.(loop); isLoop {
+		limits.MaxTokens = a.MaxReplyTokens()
+	}
+	endsFirstReply := func(budget int) bool { return budget > 0 && budget < limits.MaxTokens }
+	isBudget := 2*t.Limits.CutShort > t.Cut || endsFirstReply(limits.MaxRolloutTokens) || endsFirstReply(limits.MaxResponseTokens)
+	if budget := s.Plan.tokenBudget(limits); budget != "" && isBudget {
+		return s.Plan.worded("Raise " + budget)
+	}
+	if path := method.ManagerWithLimit(s.agent.Context, limits.MaxTokens); path != "" {
+		return fmt.Sprintf("Raise max_tokens of the context manager %s (now %d)", path, limits.MaxTokens)
+	}
+	if s.Plan.hasProgram() {
+		// The counts do not say whether the request or the job had the lower limit.
+		return s.Plan.worded("Raise " + replyLimits(limits) + " or the max_tokens that the program asks for")
+	}
+	return s.Plan.worded("Raise " + replyLimits(limits))
+}
+
+// fullContextAdvice says what keeps the rollouts of the source within the model's window.
+func (s *Source) fullContextAdvice() string {
+	switch {
+	case s.Plan.hasProgram():
+		return "Let the program compact its conversation earlier"
+	case !s.MultiTurn && !s.HasTools:
+		return "The task and its reply fill the model's window, so give the model a larger one"
+	case contexts.Manages(s.agent.Context):
+		return "They fill the model's window: let `context` fold earlier, as in `focus help folds`"
+	}
+	return "They fill the model's window: add a fold with `context: summarize`"
+}
+
+// limitLoss counts the rollouts of the source that its most frequent limit has ended between two replies.
+func (s *Source) limitLoss(t *tally.Tally) loss {
 	ended := maps.Clone(t.Limits.Ended)
 	if s.hasFixedHorizon(t.Limits) {
 		delete(ended, rollout.StopMaxSteps)
 	}
-	limit, limited := tally.MainLimit(ended)
 	all := t.Scored + t.WithoutScore()
-	if 2*limited <= all {
-		return ""
-	}
+	limit, lost := s.Plan.mainLimit(ended, all)
 	keys := s.needs.limit(s.Plan.Config.Agent)
 	name, cure := string(limit), t.Limits.Cure(limit)
-	switch budgets := tokenBudgets(keys); {
+	switch budget := s.Plan.tokenBudget(keys); {
 	case limit == rollout.StopMaxSteps:
 		name += fmt.Sprintf(" (now %d)", keys.MaxSteps)
-	case limit == rollout.StopMaxTokens && budgets != nil:
-		cure = "Raise " + strings.Join(budgets, " or ")
-	case limit == rollout.StopContextFull && s.Plan.hasProgram():
-		cure = "Let the program compact its conversation earlier, or give the model a larger window"
+	case limit == rollout.StopMaxTokens && budget != "":
+		cure = "Raise " + budget
+	case limit == rollout.StopContextFull:
+		cure = s.fullContextAdvice()
 	}
+	cure = s.Plan.worded(cure)
 	if invalid := t.Limits.InvalidCallAdvice(limit); invalid != "" {
 		cure = invalid + invalidCallExample(t)
 	}
-	return fmt.Sprintf("%d of %d rollouts%s ended at the limit %s. %s", ended[limit], all, ofSource, name, cure)
+	text := fmt.Sprintf("%d of %d rollouts%s ended at the limit %s. %s", lost, all, s.ofSource(), name, cure)
+	l := lossOfRollouts(notice.LimitReached, "rollouts "+s.Plan.Source, lost, all, text)
+	// A user sets a limit of steps to end the rollouts that have lost their way. That is its purpose while most
+	// rollouts get by without it.
+	_, limited := tally.MainLimit(ended)
+	otherLimits := loss{lost: limited - lost, all: all}
+	l.isExpected = limit == rollout.StopMaxSteps && s.hasChosenSteps() && 2*limited <= all && !otherLimits.matters()
+	return l
+}
+
+// mainLimit returns the most frequent limit among stop reasons, and how many of all it has ended. Releases up to 0.7.0
+// warned only if limits had ended more than half. A job that stops at this warning keeps that rule, so that it still runs.
+func (p *Plan) mainLimit(stops map[rollout.StopReason]int, all int) (limit rollout.StopReason, lost int) {
+	limit, limited := tally.MainLimit(stops)
+	if p.Warnings.StopsAt(notice.LimitReached) && 2*limited <= all {
+		return limit, 0
+	}
+	return limit, stops[limit]
 }
 
 // invalidCallExample returns a sentence with the error of one invalid call, or "". The error can quote the model, so
@@ -120,52 +142,60 @@ func invalidCallExample(t *tally.Tally) string {
 // get a reward.
 func (s *Source) hasFixedHorizon(l tally.Limits) bool {
 	steps := s.needs.limit(s.Plan.Config.Agent).MaxSteps
-	isChosen := steps != s.needs.limit(Agent{}).MaxSteps
-	return steps == 1 || isChosen && l.FoldSteps == 0 && 2*l.Rewarded > l.Ended[rollout.StopMaxSteps]
+	return steps == 1 || s.hasChosenSteps() && l.FoldSteps == 0 && 2*l.Rewarded > l.Ended[rollout.StopMaxSteps]
 }
 
-// subAgentWarning returns a warning if limits have ended most sub-agents of the source. Otherwise the result is empty.
-func (s *Source) subAgentWarning(t *tally.Tally, ofSource string) string {
-	limit, limited := tally.MainLimit(t.SubAgents)
-	if 2*limited <= t.SubAgentCount() {
-		return ""
-	}
-	var cure string
-	switch limit {
-	case rollout.StopMaxSteps:
+func (s *Source) hasChosenSteps() bool {
+	return s.needs.limit(s.Plan.Config.Agent).MaxSteps != s.needs.limit(Agent{}).MaxSteps
+}
+
+// subAgentLoss counts the sub-agents of the source that their most frequent limit has ended.
+func (s *Source) subAgentLoss(t *tally.Tally) loss {
+	limit, lost := s.Plan.mainLimit(t.SubAgents, t.SubAgentCount())
+	cure := "Raise `max_tokens` of `ask`"
+	switch budget := s.Plan.tokenBudget(s.Plan.Config.Agent); {
+	case limit == rollout.StopMaxSteps:
 		cure = "Raise `steps` of `ask`"
-	case rollout.StopContextFull:
-		cure = "Nothing folds inside a sub-agent: give it a smaller task, or lower env.limits.result_bytes"
-	case rollout.StopMaxTokens, rollout.StopFoldStuck, rollout.StopTimeLimit:
-		cure = strings.Join(append([]string{"Raise `max_tokens` of `ask`"}, tokenBudgets(s.Plan.Config.Agent)...), " or ")
-	case rollout.StopAnswered, rollout.StopEnvDone, rollout.StopParseFailures, rollout.StopFoldFailed, rollout.StopRefused,
-		rollout.StopPictureToken, rollout.StopProgramFailed, rollout.StopLot, rollout.StopCancelled, rollout.StopFailed:
-		// These are no limits.
+	case limit == rollout.StopContextFull:
+		cure = "Nothing folds inside a sub-agent: give it a smaller task"
+	case budget != "":
+		cure += " or " + s.Plan.worded(budget) // a sub-agent's stop reason is the same for both
 	}
 	cure = cmp.Or(t.Limits.SubAgentCalls.Advice(), cure)
-	return fmt.Sprintf("%d of %d sub-agents%s ended at the limit %s, without a whole answer. %s", t.SubAgents[limit], t.SubAgentCount(), ofSource, limit, cure)
+	text := fmt.Sprintf("%d of %d sub-agents%s ended at the limit %s, without a whole answer. %s", lost, t.SubAgentCount(), s.ofSource(), limit, cure)
+	l := lossOfRollouts(notice.LimitReached, "sub-agents "+s.Plan.Source, lost, t.SubAgentCount(), text)
+	l.rollouts = min(lost, t.Finished)
+	return l
 }
 
 // nestingWarning returns a warning if a limit on nested sub-agents has refused a question. One refusal is enough,
 // because thousands of replies can be sampled before it.
-func nestingWarning(t *tally.Tally, ofSource string) string {
+func (s *Source) nestingWarning(t *tally.Tally) string {
 	for _, limit := range []rollout.StopReason{method.StopMaxQuestions, method.StopMaxDepth} {
 		if n := t.SubAgents[limit]; n > 0 {
-			return fmt.Sprintf("the limit %s has refused %d of the nested questions%s, and no key raises it. Give the deepest sub-agents no tool that asks, or lower `steps` of `ask`", limit, n, ofSource)
+			return fmt.Sprintf("the limit %s has refused %d of the nested questions%s, and no key raises it. Give the deepest sub-agents no tool that asks", limit, n, s.ofSource())
 		}
 	}
 	return ""
 }
 
-// tokenBudgets names the keys of a job that limit the tokens of several replies.
-func tokenBudgets(a Agent) (keys []string) {
-	if a.MaxRolloutTokens > 0 {
-		keys = append(keys, fmt.Sprintf("agent.max_rollout_tokens (now %d)", a.MaxRolloutTokens))
+// tokenBudget names the key that limits the tokens of several replies, or returns "". The response has the sampled
+// tokens and the observations, so either of two budgets can end first only if that of the response is larger.
+func (p *Plan) tokenBudget(a Agent) string {
+	sampled := fmt.Sprintf("agent.max_rollout_tokens (now %d)", a.MaxRolloutTokens)
+	response := fmt.Sprintf("agent.max_response_tokens (now %d)", a.MaxResponseTokens)
+	if p.isUnderPlugIn() {
+		response = fmt.Sprintf("agent.max_response_tokens (now %d; under TRL, raise max_completion_length)", a.MaxResponseTokens)
 	}
-	if a.MaxResponseTokens > 0 {
-		keys = append(keys, fmt.Sprintf("agent.max_response_tokens (now %d; under TRL, raise max_completion_length)", a.MaxResponseTokens))
+	switch {
+	case a.MaxResponseTokens == 0 && a.MaxRolloutTokens == 0:
+		return ""
+	case a.MaxResponseTokens == 0:
+		return sampled
+	case a.MaxRolloutTokens == 0 || a.MaxResponseTokens <= a.MaxRolloutTokens:
+		return response
 	}
-	return keys
+	return sampled + " or " + response
 }
 
 // replyLimits names the keys that limit the length of one reply, with their values. a.MaxTokens is 0 if each segment of

@@ -62,6 +62,8 @@ type Plan struct {
 	// Caller is the connection to the user's Python process, in which the job's Python objects live. It is nil if the
 	// job has no such objects.
 	Caller *net.UnixConn
+	// FromPython says that the user has written the job as arguments in Python, and not as a file. Advice names those.
+	FromPython bool
 	// Policy replaces the policy that the job file names, if it is not nil. It must be open and probed, and the job
 	// does not close it.
 	Policy policy.Policy

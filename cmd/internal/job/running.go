@@ -89,14 +89,18 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	if r.Began != nil {
 		r.Began(r.count.Tally())
 	}
-	done := make(chan struct{})
+	done := make(chan stage, 1)
 	reporter, ctx := errgroup.WithContext(ctx)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	reporter.Go(func() error { return r.reporter(ctx, stop, done) })
 	tasks := &feed{sources: l.Sources, schedule: l.Schedule, order: l.Schedule.Order(), left: l.Schedule.Planned, log: r.log, skipped: r.files.Skipped, dir: r.Out}
 	complete, err := l.Plan.Mode.play(ctx, r, tasks, c)
-	close(done)
+	if complete && err == nil {
+		done <- stageComplete
+	} else {
+		done <- stageStopped
+	}
 	r.writeErr = cmp.Or(reporter.Wait(), r.log.Close())
 	// A run is not complete after a warning that the job makes an error, even if all its groups are written. Otherwise
 	// the same command with --resume would report a success without checking again.
@@ -125,6 +129,9 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 
 // reportEvery is how often progress is reported and written to metrics.jsonl.
 const reportEvery = time.Second
+
+// refreshEvery is the number of reports after which the stored warnings get newer counts.
+const refreshEvery = 60
 
 // sealEvery is how long a group waits at most until its file is closed and a reader sees it. Files
 // become larger as the run becomes longer, so that their number stays small.
@@ -173,19 +180,23 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 	}
 }
 
-// reporter reports progress and appends it to metrics.jsonl, until done is closed and once after that. A resumed run
+// reporter reports progress and appends it to metrics.jsonl, until done has the last stage, and once after that. A resumed run
 // first replays turns that the file has counted already. The reporter appends nothing until the run has caught up, so
 // that the counts in the file do not go back. The reporter also stores the warnings, and calls stop at a warning that
 // the job makes an error.
-func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{}) error {
+func (r *running) reporter(ctx context.Context, stop func(), done <-chan stage) error {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
 	for n, last := 0, false; ; n++ {
+		at := stageGoing
+		if n%refreshEvery == refreshEvery-1 {
+			at = stageRefresh
+		}
 		select {
 		case <-tick.C:
 		case <-r.log.Failed():
 			return r.log.Err()
-		case <-done:
+		case at = <-done:
 			last = true
 		}
 		if err := r.live.Claim.Check(); err != nil {
@@ -195,16 +206,9 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 		if r.Report != nil {
 			r.Report(p)
 		}
-		r.warn(p)
+		r.warn(p, at)
 		if !last {
 			r.warnOfDisk(p)
-		}
-		if last {
-			r.constantRewards.WarnAtEnd(r.live.Plan.Warnings)
-			r.live.advisor.warnOfUnbranched(p, 1)
-		}
-		if last && !r.Evaluates {
-			r.live.advisor.warnOfShapes(p, 1)
 		}
 		// The warnings and the metrics hold no rows. So a stale handle, which passes, only puts them off to the next round.
 		if err := r.live.kept.write(r.live.Claim, r.Out, r.live.Warnings(ctx)); err != nil && !stalefile.Is(err) {

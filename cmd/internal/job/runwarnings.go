@@ -25,10 +25,10 @@ func (k *keptWarnings) read(dir string, run rundir.File) (err error) {
 	return err
 }
 
-// merge returns the earlier warnings that the job does not ignore, followed by the warnings that this process
-// has given. Secrets are masked.
+// merge returns the earlier warnings that the job neither ignores nor has withdrawn, followed by the warnings that this
+// process has given. Secrets are masked.
 func (k *keptWarnings) merge(ctx context.Context, p *Plan) []notice.Warning {
-	all := p.notIgnored(k.earlier)
+	all := slices.DeleteFunc(p.notIgnored(k.earlier), p.Warnings.Withdraws)
 	for _, w := range notice.Scrubbed(p.Warnings.All(), secret.Of(p.Hiding(ctx)).Scrub) {
 		// A warning that comes again after a resume replaces the stored one. The new one has newer counts, and has a
 		// code even if an earlier release stored none.

@@ -20,10 +20,10 @@ const (
 	mostUncompared = 1.0 / 4
 )
 
-// warnOfShapes warns if the trees of a source waste sampling, have another size than planned, or give credit.gamma
-// nothing to discount. The parameter enough is the number of trees that must have ended in a source before that source
-// gets a warning.
-func (a *advisor) warnOfShapes(p rundir.Progress, enough int) {
+// shapeWarnings returns the warnings that the trees of a source waste sampling, have another size than planned, or give
+// credit.gamma nothing to discount. Those that do not hold have no text. The parameter enough is the number of trees
+// that must have ended in a source before that source is judged.
+func (a *advisor) shapeWarnings(p rundir.Progress, enough int) (all []notice.Warning) {
 	sources := p.Sources
 	if len(sources) == 0 {
 		sources = map[string]*tally.Tally{"": &p.Tally}
@@ -38,10 +38,12 @@ func (a *advisor) warnOfShapes(p rundir.Progress, enough int) {
 		if name != "" {
 			trees += " of " + name
 		}
-		a.plan.Warnings.Warn(notice.TreeWasteful, a.wasteWarning(trees, s))
-		a.plan.Warnings.Warn(notice.TreeSize, a.sizeWarning(trees, s))
-		a.plan.Warnings.WarnAbout(notice.KeyUnused, "gamma", a.unusedGamma(p.Shapes))
+		all = append(all,
+			notice.Warning{Code: notice.TreeWasteful, Subject: name, Text: a.wasteWarning(trees, s)},
+			notice.Warning{Code: notice.TreeSize, Subject: name, Text: a.sizeWarning(trees, s)},
+			notice.Warning{Code: notice.KeyUnused, Subject: "gamma", Text: a.unusedGamma(p.Shapes)})
 	}
+	return all
 }
 
 // wasteWarning returns a warning if much of the sampling in a source's trees teaches little or nothing. Otherwise the
@@ -60,7 +62,7 @@ func (a *advisor) wasteWarning(trees string, s tally.Shapes) string {
 		return ""
 	}
 	return fmt.Sprintf("%s waste much of their sampling: %s. %s. Begin with several rollouts, fork each of them once, and finish them "+
-		"within search.budget, as `search: pairs` does; see `focus help trees`", trees, s.Describe(), strings.Join(causes, ". "))
+		"all, as %s does; see `focus help trees`", trees, s.Describe(), strings.Join(causes, ". "), a.plan.worded("`search: pairs`"))
 }
 
 // oversizedFactor is the ratio of planned to trained rollouts from which the run warns that a built-in search plans

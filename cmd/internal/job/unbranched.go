@@ -10,24 +10,21 @@ import (
 	"focus/search"
 )
 
-// warnOfUnbranched warns of each source in which no tree has had a place to branch, once enough trees have ended.
-func (a *advisor) warnOfUnbranched(p rundir.Progress, enough int) {
+// unbranchedWarnings returns a warning for each source. It has a text if no tree has had a place to branch, and enough
+// trees have ended.
+func (a *advisor) unbranchedWarnings(p rundir.Progress, enough int) (all []notice.Warning) {
 	if a.algorithm.Strategy.Rewinds() {
-		return // rewind branches at the start of a reply, so the root is always such a place
+		return nil // rewind branches at the start of a reply, so the root is always such a place
 	}
-	for _, s := range a.sources {
-		t, ofSource := &p.Tally, ""
-		if name := s.Plan.Source; name != "" {
-			t = p.Sources[name]
-			ofSource = " of " + name
+	for s, t := range a.sources.withCounts(&p.Tally) {
+		w := notice.Warning{Code: notice.TreeUnbranched, Subject: s.Plan.Source}
+		if t.Trees.Branchable == 0 && t.Trees.Unbranchable >= enough {
+			w.Text = fmt.Sprintf("no tree%s had a place to branch, so search %q has generated only independent rollouts. %s; see `focus help trees`",
+				s.ofSource(), a.algorithm.Strategy.Name, a.plan.worded(a.branchAdvice(s)))
 		}
-		if t == nil || t.Trees.Branchable > 0 || t.Trees.Unbranchable < enough {
-			continue
-		}
-		a.plan.Warnings.WarnAbout(notice.TreeUnbranched, s.Plan.Source, fmt.Sprintf(
-			"no tree%s had a place to branch, so search %q has generated only independent rollouts. %s; see `focus help trees`",
-			ofSource, a.algorithm.Strategy.Name, a.branchAdvice(s)))
+		all = append(all, w)
 	}
+	return all
 }
 
 // branchAdvice says what to change in the job so that the rollouts of a source get places to branch.
@@ -40,7 +37,11 @@ func (a *advisor) branchAdvice(s *Source) string {
 	case s.Plan.hasProgram():
 		return "A program branches only between the requests of its main agent, where search.branch_points allows it, and cannot use `segments`"
 	case levels.Segment > 1 && everywhere && !a.algorithm.forksOnlyAtRoot(s):
-		return "Lower search.steps of pairs, or search.segment of spo-tree, to about half of the replies or segments of a rollout"
+		key := "search.segment"
+		if a.algorithm.Strategy.Name == "pairs" {
+			key = "search.steps"
+		}
+		return "Lower " + key + " to about half of the replies or segments of a rollout"
 	case sparse, !everywhere && !segments:
 		return "Set search.branch_points to every_decision, and add `segments` to `context` to branch inside a reply"
 	case segments:

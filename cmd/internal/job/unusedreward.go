@@ -44,12 +44,8 @@ func (s *Source) foreseeUnusedReward(task rollout.Task) {
 // warnOfUnusedRewards warns of each source in which the job's key `reward` has replaced a reward of the environment
 // that was not 0.
 func (ss Sources) warnOfUnusedRewards(all *tally.Tally) {
-	for _, s := range ss {
-		counts := all
-		if s.Plan.Source != "" {
-			counts = all.Sources[s.Plan.Source]
-		}
-		if counts != nil && counts.UnusedEnvReward.NotZero > 0 {
+	for s, counts := range ss.withCounts(all) {
+		if counts.UnusedEnvReward.NotZero > 0 {
 			s.warnOfUnusedReward()
 		}
 	}

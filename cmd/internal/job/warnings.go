@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidwall/gjson"
+
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset/taskfile"
@@ -19,14 +21,6 @@ import (
 	"focus/search"
 )
 
-const (
-	// enoughEnds is the number of rollouts that must have ended before a running job gives a warning that rests on
-	// their counts. At the end of the job, any number is enough.
-	enoughEnds = 20
-	// The run warns if more than one in unscoredShare of the rollouts that have ended has no reward.
-	unscoredShare = 10
-)
-
 // firstError appends the first error of some kind to the text of a warning. The result is empty if there was no such
 // error.
 func firstError(warning, first string) string {
@@ -36,23 +30,19 @@ func firstError(warning, first string) string {
 	return warning + ". The first error: " + first
 }
 
-// unscoredWarning returns a warning if many rollouts have ended without a reward. Otherwise the result is empty.
-func (r *running) unscoredWarning(p rundir.Progress) string {
+// unscoredLoss counts the rollouts that have ended without a reward.
+func (r *running) unscoredLoss(p rundir.Progress) loss {
 	missing := p.WithoutScore() - p.RewardBroke // rollouts whose reward broke have a warning of their own
 	ended := p.WithScore() + missing
 	// With a teacher, a job learns without rewards. If such a job has no rewards at all, that is on purpose.
 	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && p.Scored == 0 {
-		return ""
-	}
-	tooEarly := ended < enoughEnds && p.InFlight > 0
-	if missing*unscoredShare <= ended || tooEarly {
-		return ""
+		missing = 0
 	}
 	var why []string
 	for _, stop := range slices.Sorted(maps.Keys(p.Unscored)) {
 		why = append(why, fmt.Sprintf("%s %d", stop, p.Unscored[stop]))
 	}
-	advice := "Let the environment give a reward for such an end, or change the limit that causes it"
+	advice := "Let the environment give a reward for such an end"
 	for _, name := range slices.Sorted(maps.Keys(p.Rewards)) {
 		if n := p.Rewards[name].Skipped; n >= missing {
 			advice = fmt.Sprintf("The reward %s has returned None %d times: return 0 for a wrong answer", name, n)
@@ -61,8 +51,9 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 	if 2*(p.Unscored[rollout.StopFoldFailed]+p.Unscored[rollout.StopFoldStuck]) > missing {
 		advice = "Most of them ended at a fold, so fix that first"
 	}
-	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help training`",
+	text := fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help training`",
 		missing, ended, strings.Join(why, ", "), advice)
+	return lossOfRollouts(notice.NoReward, "", missing, ended, text)
 }
 
 // warnOfJob gives the warnings that follow from the job's settings alone, before the run starts. Most of them concern
@@ -73,7 +64,7 @@ func (l *Live) warnOfJob() {
 		channel.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
-		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Remove these keys, or set arrays: [sampling_mask] if your server has them; see `focus help training`", sp.TopP, sp.TopK, sp.MinP))
+		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Remove these keys; see `focus help sampling-truncated`", sp.TopP, sp.TopK, sp.MinP))
 	}
 	channel.Warn(notice.MixShares, l.Schedule.unreachedTasksWarning())
 	channel.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
@@ -88,21 +79,25 @@ func (l *Live) warnOfJob() {
 	channel.Warn(notice.NoAdvantage, l.advisor.noAdvantageWarning())
 }
 
-// warn gives the warnings that follow from the counts of the run so far.
-func (r *running) warn(p rundir.Progress) {
+// warn gives the warnings that follow from the run so far.
+func (r *running) warn(p rundir.Progress, at stage) {
 	channel := r.live.Plan.Warnings
 	r.live.Gather()
-	channel.Warn(notice.FoldBad, r.live.Sources.badFoldWarning(p))
-	if lost := p.Notes.LostTask; lost > 0 {
-		channel.Warn(notice.TaskLost, fmt.Sprintf("in %d rollouts, a context manager has removed the task, so the model went on without it. Begin the new messages with `c.seed`, or `Compaction.Seed` in Go", lost))
-	}
-	r.constantRewards.Warn(channel)
 	r.live.Sources.warnOfUnusedRewards(&p.Tally)
 	channel.Warn(notice.ServerGone, GoneWarning(r.outageWait))
-	if r.Evaluates {
-		r.warnOfLimits(p)
-		return
+	if !r.Evaluates {
+		r.warnOfEvents(p)
 	}
+	r.warnOfCounts(p, at)
+	if at >= stageStopped {
+		r.constantRewards.WarnAtEnd(channel)
+	}
+	r.constantRewards.Warn(channel)
+}
+
+// warnOfEvents gives the warnings for which one case is enough.
+func (r *running) warnOfEvents(p rundir.Progress) {
+	channel := r.live.Plan.Warnings
 	channel.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
 	channel.Warn(notice.RequestRefused, firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal))
 	channel.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help tasks`", p.First.Broken))
@@ -111,25 +106,11 @@ func (r *running) warn(p rundir.Progress) {
 	channel.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
 	channel.WarnAbout(notice.ServerUnused, "down", replicaWarning(p))
 	channel.Warn(notice.TaskSkipped, r.skipWarning())
-	r.warnOfLimits(p)
-	channel.Warn(notice.CallsUnread, r.unreadWarning(p))
-	channel.Warn(notice.NoReward, r.unscoredWarning(p))
-	channel.Warn(notice.TimeLimit, timeLimitWarning(p))
+	channel.Warn(notice.TimeLimit, r.live.Plan.timeLimitWarning(p))
 	channel.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
-	r.live.advisor.warnOfUnbranched(p, enoughEnds)
-	r.live.advisor.warnOfShapes(p, enoughEnds)
 	channel.Warn(notice.GradientBiased, r.live.advisor.biasWarning(p.Risks))
-	channel.Warn(notice.PenaltyMagnified, r.live.advisor.magnifiedWarning(&p.Tally))
-	channel.Warn(notice.FoldCut, foldWarning(p))
-	if p.Finished >= enoughEnds || p.InFlight == 0 {
-		channel.Warn(notice.RowsRepeat, p.RowTokens.Warning())
-	}
-	channel.Warn(notice.PictureToken, pictureTokenWarning(p))
-	channel.WarnAbout(notice.MistakeUnknown, "no rewind", noRewindWarning(p))
-	channel.WarnAbout(notice.ProgramAgents, "unmatched", p.UnmatchedAgent())
 	channel.WarnAbout(notice.MistakeUnknown, "no branch", firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch))
 	channel.WarnAbout(notice.MistakeUnknown, "no credit", firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake))
-	channel.WarnAbout(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
 }
 
 // unreadWarning returns a warning with advice if the parser cannot read many of the model's tool calls. Otherwise the
@@ -140,7 +121,7 @@ func (r *running) unreadWarning(p rundir.Progress) string {
 	}
 	if p.MostlyMalformed() {
 		return fmt.Sprintf("the model has written a malformed tool call in %d of %d replies with a call. No other parser reads them either. "+
-			"Show a call in the prompt, or allow the mistake with `parser.accept`; `focus parse` names it%s", p.Malformed, p.Calls, exampleSentence("One such reply: ", p.First.Malformed))
+			"Show a call in the prompt; `focus parse` names the mistake%s", p.Malformed, p.Calls, exampleSentence("One such reply: ", p.First.Malformed))
 	}
 	ours, other := "", "the dialect of the model"
 	if name := r.live.Parser; name != "" {
@@ -149,7 +130,7 @@ func (r *running) unreadWarning(p rundir.Progress) string {
 	if name := p.First.Dialect; name != "" {
 		other += ", perhaps " + name
 	}
-	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits%s",
+	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` to %s; `focus doctor MODEL` shows which one fits%s",
 		p.Unread, p.Calls, ours, other, exampleSentence("One such reply: ", p.First.Unread))
 }
 
@@ -219,28 +200,28 @@ func gatherFrom(can env.Abilities, channel *notice.Channel) {
 	channel.WarnEach(notice.EnvOwn, texts...)
 }
 
-// pictureTokenWarning returns a warning if the model has sampled a token that only an image may have. Otherwise the
-// result is empty.
-func pictureTokenWarning(p rundir.Progress) string {
+// pictureTokenLoss counts the rollouts in which the model has sampled a token that only an image may have.
+func pictureTokenLoss(p rundir.Progress) loss {
 	n := p.Stops[rollout.StopPictureToken]
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, p.Finished)
+	text := fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, p.Finished)
+	return lossOfRollouts(notice.PictureToken, "", n, p.Finished, text)
 }
 
 // timeLimitWarning returns a warning if a tool or a rollout has reached its time limit. That counts as a mistake of the
 // model, but focus cannot always tell a slow call from an overloaded machine. Otherwise the result is empty.
-func timeLimitWarning(p rundir.Progress) string {
-	if p.Visible[env.CauseToolTimeout] == 0 && p.Stops[rollout.StopTimeLimit] == 0 {
+func (p *Plan) timeLimitWarning(now rundir.Progress) string {
+	lateCalls, ended := now.Visible[env.CauseToolTimeout], now.Stops[rollout.StopTimeLimit]
+	if lateCalls == 0 && ended == 0 {
 		return ""
 	}
-	if p.Visible[env.CauseToolTimeout] == 0 && tally.CountRows.In(p.Gateway) > 0 {
-		return "a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow or overloaded, " +
-			"raise player.timeout or lower run.concurrency; see `focus help programs`"
+	if lateCalls == 0 && tally.CountRows.In(now.Gateway) > 0 {
+		return p.worded("a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow, raise player.timeout")
 	}
-	return "a tool reached its time limit, which counts as a mistake of the model. If the tool is only slow or overloaded, " +
-		"raise env.limits.call_time, env.limits.episode_time or python.limit, or lower run.concurrency; see `focus help operation`"
+	key := "env.limits.call_time"
+	if lateCalls == 0 || ended > 0 && gjson.GetBytes(p.JSON, "env.limits.episode_time").Exists() {
+		key = "env.limits.episode_time"
+	}
+	return p.worded("a tool reached its time limit, which counts as a mistake of the model. If the tool is only slow, raise " + key)
 }
 
 // replicaWarning names the first server of the policy that gets no more requests because it has failed, while other

@@ -202,7 +202,9 @@ func (s *Session) warnOfCost(groups []*group) {
 	for _, g := range groups {
 		all.Add(&g.result.count)
 	}
-	s.run.Plan.Warnings.Warn(notice.RowsRepeat, all.RowTokens.Warning())
+	if channel := s.run.Plan.Warnings; !channel.Has(notice.RowsRepeat, "") {
+		channel.SoFar(notice.Warning{Code: notice.RowsRepeat, Text: all.RowTokens.Warning()})
+	}
 }
 
 // tooFew returns the error for a batch of n groups of which only some can be filled. source is the source whose turn it

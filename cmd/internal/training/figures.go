@@ -139,7 +139,7 @@ func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64
 		}
 		s.warnOfCost(trained)
 		s.lengthBias.add(trained, dropped)
-		s.run.Plan.Warnings.Warn(notice.DropsFavourShort, s.lengthBias.warning())
+		s.run.Plan.Warnings.SoFar(notice.Warning{Code: notice.DropsFavourShort, Text: s.lengthBias.warning()})
 	})
 	return logged, s.record(step)
 }

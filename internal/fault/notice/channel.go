@@ -16,6 +16,9 @@ type Channel struct {
 	count     map[Code]int
 	listeners []func(Warning)
 	fatal     error
+	// provisional has the warnings of seen whose counts are not final, and withdrawn those that held only at first.
+	provisional, withdrawn map[topic]bool
+	finalListeners         []func(Warning)
 }
 
 // New returns a channel with rules.
@@ -60,7 +63,7 @@ func (c *Channel) add(w Warning) {
 	if c.rules.Ignores(w.Code) {
 		return
 	}
-	if c.fatal == nil && c.rules[w.Code.Name] == Error {
+	if c.fatal == nil && c.StopsAt(w.Code) {
 		c.fatal = &FatalError{w}
 	}
 	for _, listener := range c.listeners {
@@ -78,6 +81,12 @@ func (c *Channel) Has(code Code, subject string) bool {
 	return slices.ContainsFunc(c.seen, Warning{Code: code, Subject: subject}.Repeats)
 }
 
+// Shows reports whether the rules let the warnings of a code pass.
+func (c *Channel) Shows(code Code) bool { return c != nil && !c.rules.Ignores(code) }
+
+// StopsAt reports whether the rules make the warnings of a code an error.
+func (c *Channel) StopsAt(code Code) bool { return c != nil && c.rules[code.Name] == Error }
+
 // Listen calls listener with each warning so far, and then with each new one. The calls come one at a time, on the
 // goroutine that warns. That one may hold any lock, so listener must take none but its own.
 func (c *Channel) Listen(listener func(Warning)) {
@@ -90,7 +99,16 @@ func (c *Channel) Listen(listener func(Warning)) {
 }
 
 // Forward passes the warnings so far, and all later ones, to another channel.
-func (c *Channel) Forward(to *Channel) { c.Listen(func(w Warning) { to.Add(w) }) }
+func (c *Channel) Forward(to *Channel) {
+	c.Listen(func(w Warning) {
+		if c.provisional[topicOf(w)] { // c is locked during this call
+			to.addProvisional(w)
+		} else {
+			to.Add(w)
+		}
+	})
+	c.listenToFinals(to.Finally)
+}
 
 // All returns the warnings so far in their order, without those that the rules drop.
 func (c *Channel) All() []Warning {

@@ -15,7 +15,7 @@ var (
 		"A reward gave the same value to all of the first rollouts.",
 		"If the warning names another cause, fix that. Otherwise check that the reward gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
 	EnvRewardConstant = define("env-reward-constant",
-		"The environment or the agent program gave the same reward to all of the first rollouts. A job that ignores `reward-constant` ignores this warning too.",
+		"The environment or the agent program gave the same reward to all of the first rollouts. A job that ignores `reward-constant` ignores this warning too. If the context was full, `limit-reached` takes its place.",
 		"If the warning names another cause, fix that. Otherwise read a rollout with `focus inspect`, and check that the replies have the form that the environment expects. If they do, the tasks are too hard or too easy.")
 	RewardForm = define("reward-form",
 		"What a reward gets depends on how its code is written, or does not fit its type hint or its code.",
@@ -27,7 +27,7 @@ var (
 		"A reward reads a value of `trainer_state` that nobody has given.",
 		"Pass `max_steps` to `Job`, name each version by its step, or give the values in `reward.args`.")
 	NoReward = define("no-reward",
-		"More than a tenth of the rollouts ended without a reward.",
+		"More than a tenth of the rollouts ended without a reward. Or `get_reward` of an environment has only ever returned `None`.",
 		"Make your reward or environment return a number for every way in which a rollout can end. If a limit ended these rollouts, you can also raise it.")
 	ToolError = define("tool-error",
 		"A tool or its server reported an error, which the model reads as its own mistake.",

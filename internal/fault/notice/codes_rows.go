@@ -49,19 +49,19 @@ var (
 		"Fix the first error that the warning shows; see `focus help operation`.")
 	ReplyCut = define("reply-cut",
 		"A limit truncated a reply in more than a tenth of the rollouts.",
-		"Raise the limit that the warning names, which is mostly `agent.max_tokens`.")
+		"Raise the limit that the warning names, which is mostly `agent.max_tokens`. A model that reasons needs thousands of tokens. `credit.overlong` says how these rollouts are trained.")
 	LimitReached = define("limit-reached",
-		"Limits ended more than half of the rollouts or of the sub-agents, or nested questions reached their limit. Truncated replies, folds and time limits have their own warnings. A limit of steps that you have set is no fault if it is 1, or if most rollouts that reach it get a reward above 0 and no fold has used a step.",
-		"Change what the warning names. If the rollouts are meant to end there, ignore this warning.")
+		"A limit ended more than a tenth of the rollouts or of the sub-agents, or nested questions reached their limit. Truncated replies, folds and time limits have their own warnings. A limit of steps that you have set may end up to half of the rollouts. It may end all if it is 1, or if most rollouts that reach it get a reward above 0 and no fold has used a step.",
+		"Change what the warning names. With `context.no_step`, folds use no steps. A lower `env.limits.result_bytes` also keeps a context from filling. If the rollouts are meant to end there, ignore this warning.")
 	FoldBad = define("fold-bad",
-		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended a tenth of the rollouts. Or a rollout went on unfolded after them.",
-		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says.")
+		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended more than a tenth of the rollouts.",
+		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says. With a higher `agent.max_fold_failures`, a rollout goes on unfolded after bad notes while its context has room.")
 	TaskLost = define("task-lost",
 		"A context manager has returned a conversation that has no phrase of the task's user messages.",
 		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model should go on without the task, ignore the warning.")
 	FoldCut = define("fold-cut",
-		"A limit ended a rollout while its context was compacted.",
-		"Raise `context.max_reply_tokens`, or keep less after a fold.")
+		"A limit ended more than a tenth of the rollouts at a fold. It truncated the notes, or what stays after the fold fills the model's window.",
+		"Change the setting that the warning names. A shorter request for notes, or a model with a larger window, can help too. `credit.overlong` says how these rollouts are trained.")
 	RowsRepeat = define("rows-repeat",
 		"The history is rewritten so often that at least two thirds of all tokens repeat the previous training sequence. In an average rollout, these are over 4,096 tokens. A trainer without packing computes them all.",
 		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new sequences, but the model then sees its old reasoning.")
@@ -123,8 +123,8 @@ var (
 		"An image fills the model's context length.",
 		"Make the image smaller, or let the server scale it down.")
 	PictureToken = define("picture-token",
-		"The model sampled a token that only an image may have. Such a rollout is not trained.",
-		"If it happens often, check the weights and lower the temperature.")
+		"In more than a tenth of the rollouts, the model sampled a token that only an image may have. Such a rollout is not trained.",
+		"Check the weights, and lower the temperature.")
 	TeacherFormat = define("teacher-format",
 		"The teacher has another chat template or end token than the policy.",
 		"Use a teacher of the same family of models.")

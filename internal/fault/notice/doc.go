@@ -6,6 +6,8 @@
 //  3. The [Rules] of a job drop the warnings of a code, or make the first one an error.
 //  4. A channel is an argument or a field. A released struct has only the field `Notice io.Writer`, which
 //     carries it: see [Channel.Beside] and [To].
+//  5. A warning with counts that still grow says so, and its final text replaces it: see [Channel.SoFar] and
+//     [Channel.Finally].
 //
 // For example:
 //

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Protocol
 from ._wire import JobError, request
 
 if TYPE_CHECKING:
-    from ._messages import JobReply, WarningReply, WarningRequest
+    from ._messages import EvaluateReply, JobReply, WarningReply, WarningRequest
 
 
 class _Job(Protocol):
@@ -51,6 +51,21 @@ def warn(
 def warn_and_record(job: _Job, code: str, text: str) -> None:
     """Adds a warning to the run of a job, and gives it as the job's keys say."""
     warn(code, text, stacklevel=3, action=record(job, code, text), log_format=log_format_of(job))
+
+
+def warn_of_new(job: _Job, code: str, texts: list[str], given: list[str]) -> None:
+    """Calls `warn_and_record` for each text that is not in given, and adds it there."""
+    for text in texts:
+        if text not in given:
+            warn_and_record(job, code, text)
+            given.append(text)
+
+
+def warn_of_evaluation(job: _Job, report: EvaluateReply) -> None:
+    """Gives the warnings of an evaluation, at the line that has called `Job.evaluate`."""
+    codes = {notice["text"]: notice["code"] for notice in report.get("notices") or ()}
+    for text in report.get("warnings") or ():  # the evaluation is a run of its own, and has applied its rules
+        warn(codes.get(text, ""), text, stacklevel=4, log_format=log_format_of(job))
 
 
 def log_format_of(job: _Job) -> str:

@@ -426,6 +426,7 @@ class StepAnswer(TypedDict):
     refused: NotRequired[bool]
     broke: NotRequired[WorkerError | None]
     late_score: NotRequired[bool]
+    returned_none: NotRequired[bool]
     mistake_turn: NotRequired[object]
     metrics: NotRequired[Mapping[str, float] | None]
     guesses: NotRequired[Sequence[str] | None]

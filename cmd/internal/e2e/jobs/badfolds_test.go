@@ -136,7 +136,7 @@ func TestAJobGoesOnAfterUnusableNotes(t *testing.T) {
 	}
 	sum := ran(t, buyerJob(t, foldsOnce+"}", " "), "--out", newDir(t))
 	assert.Zero(t, sum.Solved)
-	assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "raise agent.max_fold_failures")
+	assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "2 of 2 rollouts ended as fold_failed. If the model was not trained")
 }
 
 func TestEachMemoryOfMemAgentIsAFold(t *testing.T) {

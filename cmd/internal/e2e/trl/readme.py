@@ -17,9 +17,7 @@ from focus_rollouts import Episode, Run
 from recompute import check_pairs
 
 WARNING = re.compile(r"^.*(?:warning: |Warning: .*\[[a-z-]+\]).*$", re.MULTILINE)
-# The README says that rollouts end at limits, or write bad notes. Without a fold, every reward is 0.
-# Which of these warnings come depends on the order in which the rollouts end.
-EXPECTED_WARNINGS = ["[limit-reached]", "[reply-cut]", "[fold-cut]", "[fold-bad]", "[env-reward-constant]"]
+FULL_CONTEXT = r"warning: \d+ of 240 rollouts ended at the limit context_full\..* context=Summarize\(\) \[limit-reached\]$"
 PROGRAM = os.environ.get("FOCUS") or pathlib.Path(sys.executable).with_name("focus")
 
 
@@ -32,10 +30,14 @@ def run(script: str) -> subprocess.CompletedProcess[str]:
 
 def check_output(script: str, releases: str) -> None:
     done = run(script)
-    expected = EXPECTED_WARNINGS + ["[version-untested]"] * (releases == "unbounded")
-    warnings = [line for line in WARNING.findall(done.stderr) if not any(code in line for code in expected)]
-    assert not warnings, warnings
-    assert done.stderr.count("[env-reward-constant]") == 1, done.stderr
+    warnings = WARNING.findall(done.stderr)
+    if releases == "unbounded":
+        warnings = [line for line in warnings if "[version-untested]" not in line]
+    # On a slow machine, the first job also warns early.
+    if len(warnings) == 2 and re.match(r"warning: so far, .* context_full", warnings[0]):
+        del warnings[0]
+    assert len(warnings) == 1 and re.match(FULL_CONTEXT, warnings[0]), warnings
+    assert "ignore" not in script
     shown = re.findall(r"^print\(.*\)  # (\d+ rollouts.*)$", script, re.MULTILINE)
     printed = re.findall(r"^(?:<Run .*: complete, )?(\d+ rollouts.*?)>?$", done.stdout, re.MULTILINE)
     assert len(shown) == 3 and shown == printed[:3], f"the README shows {shown}, but the script printed {printed}"

@@ -68,7 +68,7 @@ func (t Tally) UnmatchedAgent() string {
 	if unmatched == nil {
 		return ""
 	}
-	return fmt.Sprintf("a reward scores the agents %q, which have taken no turn so far. The program has %q, and those that `agents` does not list get the score of the rollout. "+
+	return fmt.Sprintf("a reward scores the agents %q, which have taken no turn. The program has %q, and those that `agents` does not list get the score of the rollout. "+
 		"An agent is named by its header X-Focus-Agent, or else by its model name", unmatched, named)
 }
 

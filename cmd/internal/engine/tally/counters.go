@@ -136,6 +136,7 @@ func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
 	c.t.RowTokens.add(rowTokensOf(&s))
 	if cutInFold(s) {
 		c.t.CutInFold++
+		c.t.Limits.SampledAtFold += s.Generated()
 	}
 	count(&c.t.Stops, s.Reason(), 1)
 	c.t.TaskTurns += s.TurnsTaken()

@@ -17,6 +17,10 @@ type Limits struct {
 	// with a reward above 0.
 	FoldSteps int `json:"steps_of_folds,omitempty"`
 	Rewarded  int `json:"rewarded_at_max_steps,omitempty"`
+	// CutShort counts the rollouts whose last reply was truncated at fewer tokens than an earlier one could have.
+	// SampledAtFold adds up the sampled tokens of those that a limit has ended at a fold. Both tell which limit it was.
+	CutShort      int `json:"cut_short,omitempty"`
+	SampledAtFold int `json:"sampled_at_fold,omitempty"`
 	// Invalid has those of Ended whose limit was used up by invalid calls. InvalidBeforeCut has the rollouts in which
 	// such calls have left too few tokens for the last reply.
 	Invalid          map[rollout.StopReason]InvalidCalls `json:"invalid_calls,omitempty"`
@@ -29,6 +33,8 @@ func (l *Limits) add(o Limits) {
 	sum(&l.Ended, o.Ended)
 	l.FoldSteps += o.FoldSteps
 	l.Rewarded += o.Rewarded
+	l.CutShort += o.CutShort
+	l.SampledAtFold += o.SampledAtFold
 	for limit, calls := range o.Invalid {
 		l.addInvalid(limit, calls)
 	}
@@ -60,6 +66,7 @@ func (c *Counters) Limit(s rollout.State, maxSteps int) {
 	c.t.First.InvalidCall = cmp.Or(c.t.First.InvalidCall, firstInvalid)
 	if s.CutReplies() > 0 && s.Last().Finish == rollout.FinishLength {
 		if lacksTokensAtEnd(&s) {
+			c.t.Limits.CutShort++
 			c.t.Limits.InvalidBeforeCut.add(invalid)
 		}
 		return
@@ -123,7 +130,7 @@ func (l Limits) Cure(limit rollout.StopReason) string {
 	switch limit {
 	case rollout.StopMaxSteps:
 		if l.FoldSteps > 0 {
-			return "Folds use steps too: raise agent.max_steps, or set no_step in `context`"
+			return "Folds use steps too, so raise agent.max_steps"
 		}
 		return "Raise agent.max_steps"
 	case rollout.StopContextFull:

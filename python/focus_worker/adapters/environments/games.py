@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 import inspect
 import typing
 from collections.abc import Awaitable
@@ -14,6 +15,7 @@ from ...boundary.values import native
 from ...legacy.games import returns_game_step, returns_one_value, used_by
 from ...runtime.behaviors import Legacy
 from ...runtime.calls import Unsupported
+from .base import needs_arguments
 from .textworld import is_own_step
 
 GAME, TOOL = "game", "tool"
@@ -128,6 +130,26 @@ def with_suffix(kind: type, observation: object, info: object, guesses: Guesses)
         guesses.add(f'the model does not see info["suffix"] of {kind.__name__}. Add it to the text, or rename the key')
         return observation
     return observation + suffix if observation[-1:] in ("", "\n") else f"{observation}\n{suffix}"
+
+
+REWARD_NAMES = ("getreward", "reward", "rewards", "getscore", "computereward", "calculatereward", "finalreward")
+
+
+def misnamed_reward(kind: type) -> str:
+    """Returns a warning if a class lacks get_reward, and has an unused method that may be meant as that. Else ""."""
+    if hasattr(kind, "get_reward"):
+        return ""
+    methods = [name for name, _ in inspect.getmembers(kind, is_method)]
+    for name in methods:
+        letters = name.lower().replace("_", "")
+        is_alike = letters in REWARD_NAMES or difflib.SequenceMatcher(None, letters, "getreward").ratio() > 0.85
+        if not is_alike or needs_arguments(kind, name):
+            continue
+        declared = getattr(kind, "tools", None)
+        is_declared_tool = isinstance(declared, (list, tuple)) and name in declared
+        if not is_declared_tool and name not in used_by(kind, [other for other in methods if other != name]):
+            return f"{kind.__name__}.{name} gives no reward. If it should score the rollout, rename it to get_reward"
+    return ""
 
 
 def declared_adding(game: object) -> bool | None:

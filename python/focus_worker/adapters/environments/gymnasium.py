@@ -16,7 +16,15 @@ from ...boundary.signatures import Signature, is_async
 from ...runtime.behaviors import Legacy
 from ...runtime.calls import FRAME, Call, Unsupported
 from .base import Options, as_written, packages_of, sample
-from .games import adds_get_reward, declared_adding, declares_text, gem_bases, methods_beside_step, with_suffix
+from .games import (
+    adds_get_reward,
+    declared_adding,
+    declares_text,
+    gem_bases,
+    methods_beside_step,
+    misnamed_reward,
+    with_suffix,
+)
 from .resets import Reset, layers_of_game
 from .steps import read_reset, read_step
 from .textworld import RunningScore, feedback_of
@@ -62,6 +70,8 @@ class Gymnasium(WithTools):
             self.ignores_reward = why_not_scored(made)
         self.has_outcome = own_reward and not self.ignores_reward
         self.adds_reward = self.has_outcome and declared_adding(made) is None
+        if not packages_of(self.kind) & {"gymnasium", "gem"}:  # their classes give rewards only in `step`
+            self.guesses.add(misnamed_reward(self.kind))
         self.running_score = RunningScore(made)
         check_actions(made)
 

@@ -103,7 +103,10 @@ class WithTools(Environment):
     async def outcome(self, call: Call, state: object) -> StepAnswer:
         if not hasattr(state, "get_reward"):
             return {"outcome": None}
-        return as_score(state.get_reward, "outcome", await call.run(state.get_reward))
+        result = await call.run(state.get_reward)
+        if result is None:
+            return {"outcome": None, "returned_none": True}
+        return as_score(state.get_reward, "outcome", result)
 
 
 def has_schemas(kind: type) -> bool:

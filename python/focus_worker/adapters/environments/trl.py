@@ -10,6 +10,7 @@ from ...boundary.messages import add_observation, prompt_of
 from ...boundary.tools import is_method
 from ...runtime.calls import Call, Unsupported
 from .base import Options, as_written, needs_arguments, sample
+from .games import misnamed_reward
 from .resets import columns_for
 from .tools import WithTools
 
@@ -38,6 +39,7 @@ class Trl(WithTools):
             del methods["close"]
         self.offer(list(methods), None)
         self.scored = callable(getattr(self.kind, "get_reward", None))
+        self.guesses.add(misnamed_reward(self.kind))
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)

@@ -1,0 +1,104 @@
+package job
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/notice"
+	"focus/rollout"
+)
+
+// warningRun returns a run that only warns, and the texts that a terminal has shown.
+func warningRun(t *testing.T, set ...string) (*running, *[]string) {
+	t.Helper()
+	l, err := parsed(t, set...).Open(t.Context())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, l.Close()) })
+	l.Plan.Warnings = notice.New(l.Plan.Config.Warnings)
+	var shown []string
+	l.Plan.Warnings.ShowWith(func(w notice.Warning) { shown = append(shown, w.Text) })
+	return &running{live: l}, &shown
+}
+
+// counted returns the progress after a minute, with so many truncated replies and ends at max_steps.
+func counted(finished, inFlight, cut, atMaxSteps int) (p rundir.Progress) {
+	p.Elapsed = 60
+	p.Finished, p.Scored = finished, finished
+	p.InFlight = int64(inFlight)
+	p.Cut = cut
+	p.Limits.Ended = map[rollout.StopReason]int{rollout.StopMaxSteps: atMaxSteps}
+	return p
+}
+
+func requireStarts(t *testing.T, texts []string, starts ...string) {
+	t.Helper()
+	require.Len(t, texts, len(starts), texts)
+	for i, start := range starts {
+		require.Regexp(t, "^"+start, texts[i])
+	}
+}
+
+func TestALongRunWarnsEarlyAndEndsWithItsFinalCounts(t *testing.T) {
+	r, shown := warningRun(t)
+	r.warnOfCounts(counted(50, 50, 40, 0), stageGoing)
+	r.warnOfCounts(counted(100, 50, 45, 0), stageRefresh)
+	requireStarts(t, r.live.Plan.Warnings.Texts(), "so far, 45 of 100")
+	r.warnOfCounts(counted(1000, 0, 50, 0), stageComplete)
+	requireStarts(t, *shown, "so far, 40 of 50", "50 of 1000")
+	requireStarts(t, r.live.Plan.Warnings.Texts(), "50 of 1000")
+}
+
+func TestWhichLossesGetAWarning(t *testing.T) {
+	young := counted(100, 0, 100, 0)
+	young.Elapsed = 9
+	const ownLimit = "agent.max_steps=7"
+	for name, c := range map[string]struct {
+		set  []string
+		now  rundir.Progress
+		at   stage
+		want []string
+	}{
+		"a tenth":                       {now: counted(240, 0, 24, 24), at: stageComplete},
+		"the largest is first":          {now: counted(240, 0, 25, 58), at: stageComplete, want: []string{"58 of 240", "25 of 240"}},
+		"in either order":               {now: counted(240, 0, 58, 25), at: stageComplete, want: []string{"58 of 240", "25 of 240"}},
+		"quick failures end first":      {now: counted(24, 216, 24, 0)},
+		"an unlucky first batch":        {now: counted(32, 0, 8, 0)},
+		"a short run waits for its end": {now: young},
+		"but not if that stops it":      {set: []string{"warnings.reply-cut=error"}, now: young, want: []string{"so far, 100 of 100"}},
+		"a stopped run is not final":    {now: young, at: stageStopped, want: []string{"so far, 100 of 100"}},
+		"a chosen limit ends half":      {set: []string{ownLimit}, now: counted(240, 0, 2, 120), at: stageComplete},
+		"it ends more":                  {set: []string{ownLimit}, now: counted(240, 0, 2, 121), at: stageComplete, want: []string{"121 of 240"}},
+		"it is before a smaller loss":   {set: []string{ownLimit}, now: counted(240, 0, 25, 58), at: stageComplete, want: []string{"58 of 240", "25 of 240"}},
+		"a job of 0.7.0 still runs":     {set: []string{"warnings.limit-reached=error"}, now: counted(240, 0, 0, 120), at: stageComplete},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, shown := warningRun(t, append([]string{"agent.max_steps=16"}, c.set...)...)
+			r.warnOfCounts(c.now, c.at)
+			requireStarts(t, *shown, c.want...)
+		})
+	}
+}
+
+func TestAResumedRunDropsAnEarlyWarningThatNoLongerHolds(t *testing.T) {
+	r, _ := warningRun(t)
+	kept := keptWarnings{earlier: []notice.Warning{{Code: notice.ReplyCut, Text: "so far, 20 of 20"}}}
+	r.warnOfCounts(counted(500, 0, 20, 0), stageStopped)
+	require.Len(t, kept.merge(t.Context(), r.live.Plan), 1)
+	r.warnOfCounts(counted(1000, 0, 20, 0), stageComplete)
+	require.Empty(t, kept.merge(t.Context(), r.live.Plan))
+}
+
+func TestAdviceIsInTheLanguageOfTheJob(t *testing.T) {
+	for advice, want := range map[string]string{
+		"Raise agent.max_tokens (now 8). Or not.":    `Raise agent={"max_tokens": …} (now 8). Or not.`,
+		"raise env.limits.call_time":                 `raise env={"limits": {"call_time": …}}`,
+		"use `credit: rloo`":                         `use credit="rloo"`,
+		"`context: {kind: segments, tokens: 128}`":   `context={"kind": "segments", "tokens": 128}`,
+		"`context: {kind: summarize, guided: true}`": "Summarize(guided=True)",
+	} {
+		require.Equal(t, want, (&Plan{FromPython: true}).worded(advice))
+		require.Equal(t, advice, new(Plan).worded(advice))
+	}
+}
