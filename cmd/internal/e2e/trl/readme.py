@@ -17,7 +17,9 @@ from focus_rollouts import Episode, Run
 from recompute import check_pairs
 
 WARNING = re.compile(r"^.*(?:warning: |Warning: .*\[[a-z-]+\]).*$", re.MULTILINE)
-FULL_CONTEXT = r"warning: \d+ of 240 rollouts ended at the limit context_full\..* context=Summarize\(\) \[limit-reached\]$"
+FULL_CONTEXT = (
+    r"warning: \d+ of 240 rollouts ended at the limit context_full\..* context=Summarize\(\) \[limit-reached\]$"
+)
 PROGRAM = os.environ.get("FOCUS") or pathlib.Path(sys.executable).with_name("focus")
 
 
