@@ -79,8 +79,18 @@ class PlayTest(unittest.TestCase):
             except KeyboardInterrupt:
                 shown = traceback.format_exc()
             self.assertIn(advice, shown)
-            self.assertIn("in score", shown)
             self.assertNotRegex(shown, "focus_rollouts/|focus_worker/")
+
+    def test_an_interrupt_keeps_the_frames_of_the_users_code(self):
+        def stopped(response):
+            raise KeyboardInterrupt
+
+        shown = ""
+        try:
+            self.play(reward=stopped)
+        except KeyboardInterrupt:
+            shown = traceback.format_exc()
+        self.assertIn("in stopped", shown)
 
     def test_a_get_reward_that_gives_nothing_is_named(self):
         class Game:
@@ -118,7 +128,8 @@ class PlayTest(unittest.TestCase):
             Helper: [],
             Partial: [],
         }.items():
-            stored = (play(JOB, tasks=ROWS, env=env).path / "warnings.json").read_text()
+            path = play(JOB, tasks=ROWS, env=env).path / "warnings.json"
+            stored = " ".join(warning["text"] for warning in json.loads(path.read_text()))
             self.assertEqual(re.findall(r"\w+\.\w+ (?:gives no reward|has only returned None)", stored), want)
 
     def test_an_interrupted_call_goes_on_and_gives_the_rows_of_focus_run(self):

@@ -39,7 +39,8 @@ func TestAJobNamesTheLimitThatEndedAFold(t *testing.T) {
 			count.Rollout(c.end, nil)
 			counts := new(tally.Totals).End(&count)
 			counts.Limits.SampledAtFold = c.sampled
-			s := Source{Plan: &Plan{Config: Config{Agent: Agent{MaxRolloutTokens: c.budget}}}}
+			s := Source{Plan: parsed(t)}
+			s.Plan.Config.Agent.MaxRolloutTokens = c.budget
 			s.agent.Context = c.manager
 			l := s.foldLoss(&counts)
 			require.Equal(t, c.advice != "", l.matters())
