@@ -29,7 +29,11 @@ func (k *keptWarnings) read(dir string, run rundir.File) (err error) {
 // process has given. Secrets are masked.
 func (k *keptWarnings) merge(ctx context.Context, p *Plan) []notice.Warning {
 	all := slices.DeleteFunc(p.notIgnored(k.earlier), p.Warnings.Withdraws)
-	for _, w := range notice.Scrubbed(p.Warnings.All(), secret.Of(p.Hiding(ctx)).Scrub) {
+	given := p.Warnings.All()
+	if len(given) == 0 {
+		return all // each report comes here, and the search for secrets reads all variables of the environment
+	}
+	for _, w := range notice.Scrubbed(given, secret.Of(p.Hiding(ctx)).Scrub) {
 		// A warning that comes again after a resume replaces the stored one. The new one has newer counts, and has a
 		// code even if an earlier release stored none.
 		if at := slices.IndexFunc(all, w.Repeats); at >= 0 {
