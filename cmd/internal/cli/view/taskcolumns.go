@@ -77,22 +77,48 @@ func (all *taskColumns) add(name string, value gjson.Result, most int, pictures 
 		}
 	}
 	// Looking for secrets in megabytes of tests would take seconds.
-	var shown any = json.RawMessage(value.Raw)
-	if len(c.Text) > most {
-		c.Text = beginningOf(c.Text, most)
-		shown = c.Text
-	}
+	shown := startOfJSON(value, most)
+	isCut := len(c.Text) > most
+	c.Text = beginningOf(c.Text, most)
 	// The list keeps a column named agent or context from being taken for that key of a job, which is not masked.
 	wrapped, _ := json.Marshal([]any{map[string]any{name: shown}}) // the value was read from JSON
 	if masked, found := secret.Redact(wrapped); found.Keys != nil {
 		all.Masked = true
 		c.Text = textOfValue(gjson.GetBytes(masked, "0.@values.0"))
+		if isCut && value.Type == gjson.JSON {
+			c.Text += " … more is in the raw rows"
+		}
 	}
 	if !fitsInLine(c.Text) {
 		c.Start = shortened(c.Text) + " " // a value of only line breaks needs a start too
 	}
 	c.Text = visible(c.Text)
 	all.List = append(all.List, c)
+}
+
+// startOfJSON returns what begins in about the first most bytes of a value. Objects and lists keep their form, because
+// many secrets are known only by their key.
+func startOfJSON(v gjson.Result, most int) any {
+	if len(v.Raw) <= most {
+		return json.RawMessage(v.Raw)
+	}
+	if v.Type != gjson.JSON {
+		return beginningOf(textOfValue(v), most)
+	}
+	object, list := map[string]any{}, []any{}
+	for key, item := range v.ForEach {
+		if most -= len(key.Raw) + 1; most <= 0 {
+			break
+		}
+		start := startOfJSON(item, most)
+		object[key.Str] = start
+		list = append(list, start)
+		most -= len(item.Raw)
+	}
+	if v.IsArray() {
+		return list
+	}
+	return object
 }
 
 // textOfValue returns JSON, and a string without its quotes and escapes unless it is empty.

@@ -96,6 +96,15 @@ func TestLongColumnsAreFoldedAndLargeOnesCut(t *testing.T) {
 	require.Less(t, len(page), 120<<10)
 }
 
+func TestAColumnThatIsCutStillHidesASecretThatOnlyItsKeyNames(t *testing.T) {
+	tests := strings.Repeat("x", 1<<20)
+	meta := `{"setup":{"credentials":{"db":"hunter2"},"flags":["--password","hunter3","` + tests + `"],"late":1}}`
+	page := lastPageOf(t, viewtest.Run{Edit: withColumns("", meta)})
+	require.False(t, strings.Contains(page, "hunter"))
+	require.Regexp(t, `^setup={"credentials":{"db":"\*\*\*"},"flags":\["--password","\*\*\*","x+ … .*"\]} … more is in the raw rows$`, columnsOn(page)[0])
+	require.Less(t, len(page), 120<<10)
+}
+
 func TestAColumnShowsOnlyAPictureThatTheModelSaw(t *testing.T) {
 	asked, answered := picturetest.New(t, 8, 8, 1), picturetest.New(t, 8, 8, 2)
 	meta := fmt.Sprintf(`{"image":"sha256:%s","mask":"sha256:%s"}`, asked.SHA256, strings.Repeat("0", 64))
