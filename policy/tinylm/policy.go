@@ -127,10 +127,17 @@ var bundledModel = sync.OnceValues(func() (versionedModel, error) { return loade
 
 // firstModel returns the model that a policy begins with.
 func (c PolicyConfig) firstModel(dir fs.FS) (versionedModel, error) {
-	if c.Model == "" && c.Window == 0 {
-		return bundledModel()
+	if c.Model != "" || c.Window != 0 {
+		return c.loader().loadVersioned(dir)
 	}
-	return c.loader().loadVersioned(dir)
+	shared, err := bundledModel()
+	if err != nil {
+		return versionedModel{}, err
+	}
+	// Only the weights are shared, because a caller can change the configuration through [Engine.Model].
+	own := *shared.Model
+	own.EOS = slices.Clone(own.EOS)
+	return versionedModel{&own, shared.version}, nil
 }
 
 func (l loader) loadVersioned(dir fs.FS) (versionedModel, error) {

@@ -103,3 +103,13 @@ func TestLogitsOfBundledCheckpointAgreeWithTransformers(t *testing.T) {
 	require.NoError(t, err)
 	checkGolden(t, m, "logits-bundled.json.gz")
 }
+
+func TestPoliciesOfTheBundledModelShareNoConfiguration(t *testing.T) {
+	changed := startPolicy(t, PolicyConfig{}).Engine().Model()
+	vocab, end := changed.Vocab, changed.EOS[0]
+	changed.Vocab++
+	changed.EOS[0]++
+	next := startPolicy(t, PolicyConfig{}).Engine().Model()
+	require.Equal(t, vocab, next.Vocab)
+	require.Equal(t, end, next.EOS[0])
+}
