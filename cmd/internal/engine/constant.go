@@ -229,23 +229,24 @@ func (c *ConstantRewards) Add(g Group) {
 	}
 }
 
-// Warn warns of each reward that has given one and the same value to all of its first groups.
-func (c *ConstantRewards) Warn(to *notice.Channel) {
-	c.warn(to, (*watchedReward).hasSeenEnough)
+// Warn warns of each reward that has given one and the same value to all of its first groups. run has the counts of the
+// whole run.
+func (c *ConstantRewards) Warn(to *notice.Channel, run *tally.Tally) {
+	c.warn(to, run, (*watchedReward).hasSeenEnough)
 }
 
 // WarnAtEnd warns of constant rewards in a run that has ended with too few groups for [ConstantRewards.Warn]. A few
 // tasks that all get 1 are just easy, unless another form of the reward's input gives other values.
-func (c *ConstantRewards) WarnAtEnd(to *notice.Channel) {
-	c.warn(to, func(w *watchedReward) bool { return w.Rollouts > 1 && (w.Value != 1 || w.OtherForm != "") })
+func (c *ConstantRewards) WarnAtEnd(to *notice.Channel, run *tally.Tally) {
+	c.warn(to, run, func(w *watchedReward) bool { return w.Rollouts > 1 && (w.Value != 1 || w.OtherForm != "") })
 }
 
-func (c *ConstantRewards) warn(to *notice.Channel, due func(*watchedReward) bool) {
+func (c *ConstantRewards) warn(to *notice.Channel, run *tally.Tally, due func(*watchedReward) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, w := range c.watched {
 		// A full context has a warning of its own, and a second one would only repeat it.
-		if w.endsAtFullContext() && to.Shows(notice.LimitReached) && !to.StopsAt(w.code()) {
+		if w.endsAtFullContext(run) && to.Shows(notice.LimitReached) && !to.StopsAt(w.code()) {
 			continue
 		}
 		if !w.Works && due(w) {
@@ -254,9 +255,14 @@ func (c *ConstantRewards) warn(to *notice.Channel, due func(*watchedReward) bool
 	}
 }
 
-// endsAtFullContext reports whether a full context explains why the reward has found no success.
-func (w *watchedReward) endsAtFullContext() bool {
-	return 2*w.count.Limits.Ended[rollout.StopContextFull] > w.count.Finished && w.OtherForm == "" && w.Value <= 0
+// endsAtFullContext reports whether a full context explains why the reward has found no success. It must have ended most
+// rollouts of the whole run too, because only these counts give the warning about it.
+func (w *watchedReward) endsAtFullContext(run *tally.Tally) bool {
+	isMostlyFull := func(t *tally.Tally) bool { return t != nil && 2*t.Limits.Ended[rollout.StopContextFull] > t.Finished }
+	if w.source != "" {
+		run = run.Sources[w.source]
+	}
+	return isMostlyFull(&w.count) && isMostlyFull(run) && w.OtherForm == "" && w.Value <= 0
 }
 
 func (w *watchedReward) code() notice.Code {

@@ -5,7 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )
@@ -78,6 +80,24 @@ func TestWhichLossesGetAWarning(t *testing.T) {
 			r.warnOfCounts(c.now, c.at)
 			requireStarts(t, *shown, c.want...)
 		})
+	}
+}
+
+func TestAFullContextReplacesTheWarningOfAConstantRewardOnlyIfItGetsItsOwn(t *testing.T) {
+	full := func(finished, atFullContext int) rundir.Progress {
+		p := counted(finished, 0, 0, 0)
+		p.Limits.Ended[rollout.StopContextFull] = atFullContext
+		return p
+	}
+	for finished, want := range map[int]string{64: "64 of 64 rollouts ended at the limit context_full", 1000: "the environment gave 0"} {
+		r, shown := warningRun(t)
+		for range 8 {
+			r.constantRewards.Add(engine.Group{Count: full(8, 8).Tally, FirstValues: []engine.RewardValues{{Rollouts: 8, OfEnv: true}}})
+		}
+		r.Evaluates = true // it then needs no files
+		r.outageWait = new(blame.OutageWait)
+		r.warn(full(finished, 64), stageComplete)
+		requireStarts(t, *shown, want)
 	}
 }
 

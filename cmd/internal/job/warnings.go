@@ -90,9 +90,9 @@ func (r *running) warn(p rundir.Progress, at stage) {
 	}
 	r.warnOfCounts(p, at)
 	if at >= stageStopped {
-		r.constantRewards.WarnAtEnd(channel)
+		r.constantRewards.WarnAtEnd(channel, &p.Tally)
 	}
-	r.constantRewards.Warn(channel)
+	r.constantRewards.Warn(channel, &p.Tally)
 }
 
 // warnOfEvents gives the warnings for which one case is enough.
