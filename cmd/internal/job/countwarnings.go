@@ -43,6 +43,8 @@ type loss struct {
 	rollouts int
 	// isExpected says that the job has asked for this loss. It then gets a warning only before a smaller loss that does.
 	isExpected bool
+	// stopsAtOnce says that one case stops a job which has made the warning an error.
+	stopsAtOnce bool
 }
 
 func lossOfRollouts(code notice.Code, subject string, lost, all int, text string) loss {
@@ -62,6 +64,15 @@ func (l loss) mattersAlready(unfinished int) bool {
 	return float64(l.lost) > lossShare*all+lossDeviations*math.Sqrt(all*lossShare*(1-lossShare))
 }
 
+// stopsJob reports whether a loss stops a job that has made its warning an error. Such a job relies on a guard, so it
+// does not wait for a margin.
+func (l loss) stopsJob(unfinished int) bool {
+	if l.stopsAtOnce {
+		return l.lost > 0
+	}
+	return l.matters() && (l.all >= enoughEnds || unfinished == 0)
+}
+
 // warnOfCounts gives the warnings that quote the counts of the run, the largest loss first.
 func (r *running) warnOfCounts(p rundir.Progress, at stage) {
 	unfinished := int(p.InFlight)
@@ -70,8 +81,13 @@ func (r *running) warnOfCounts(p rundir.Progress, at stage) {
 	}
 	losses := r.losses(p)
 	slices.SortStableFunc(losses, func(a, b loss) int { return cmp.Compare(b.rollouts, a.rollouts) })
-	matters := func(l loss) bool { return l.mattersAlready(unfinished) || at == stageComplete && l.matters() }
 	channel := r.live.Plan.Warnings
+	matters := func(l loss) bool {
+		if channel.StopsAt(l.Code) {
+			return l.stopsJob(unfinished)
+		}
+		return l.mattersAlready(unfinished) || at == stageComplete && l.matters()
+	}
 	isShown := func(l loss) bool { return matters(l) && !l.isExpected && channel.Shows(l.Code) }
 	for i, l := range losses {
 		isDue := matters(l) && (!l.isExpected || slices.ContainsFunc(losses[i:], isShown))

@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/engine"
+	"focus/cmd/internal/engine/foldcheck"
+	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -81,6 +83,30 @@ func TestWhichLossesGetAWarning(t *testing.T) {
 			requireStarts(t, *shown, c.want...)
 		})
 	}
+}
+
+// The rules are those of 0.7.0, which gave each of these warnings.
+func TestAWarningThatIsAnErrorWaitsForNoMargin(t *testing.T) {
+	oneDiscarded := tally.Notes{Count: 100, Faults: map[foldcheck.Fault]int{foldcheck.Empty: 1}, Discarded: 1}
+	for code, change := range map[string]func(*rundir.Progress){
+		"reply-cut":     func(p *rundir.Progress) { p.Cut = 3 },
+		"no-reward":     func(p *rundir.Progress) { p.Unscored = map[rollout.StopReason]int{rollout.StopMaxSteps: 3} },
+		"fold-cut":      func(p *rundir.Progress) { p.CutInFold = 1 },
+		"fold-bad":      func(p *rundir.Progress) { p.Notes = oneDiscarded },
+		"picture-token": func(p *rundir.Progress) { p.Stops = map[rollout.StopReason]int{rollout.StopPictureToken: 1} },
+	} {
+		now := counted(20, 200, 0, 0)
+		change(&now)
+		for value, warnings := range map[string]int{"show": 0, "error": 1} {
+			r, shown := warningRun(t, "warnings."+code+"="+value)
+			r.warnOfCounts(now, stageGoing)
+			require.Len(t, *shown, warnings, "%s: %s", code, value)
+		}
+	}
+	r, shown := warningRun(t, "warnings.reply-cut=error")
+	r.warnOfCounts(counted(20, 200, 2, 0), stageGoing)
+	r.warnOfCounts(counted(19, 200, 19, 0), stageGoing)
+	require.Empty(t, *shown, "a tenth, or too few rollouts")
 }
 
 func TestAFullContextReplacesTheWarningOfAConstantRewardOnlyIfItGetsItsOwn(t *testing.T) {

@@ -26,6 +26,7 @@ func (ss Sources) badFoldLoss(p rundir.Progress) loss {
 	}
 	if p.Notes.Discarded > 0 {
 		text += fmt.Sprintf(". After %d of these folds the rollout went on unfolded", p.Notes.Discarded)
+		l.stopsAtOnce = true
 	}
 	if endedByNotes := min(bad, ended); endedByNotes*l.all > bad*p.Finished {
 		// If a rollout has many folds, rare bad notes end many rollouts. Better notes then help less than going on.
@@ -66,7 +67,9 @@ func (s *Source) foldLoss(t *tally.Tally) loss {
 		advice = "What stays after the fold fills the model's window: " + s.keepLessAdvice()
 	}
 	text := fmt.Sprintf("a limit ended %d of %d rollouts%s at a fold. %s", t.CutInFold, t.Finished, s.ofSource(), s.Plan.worded(advice))
-	return lossOfRollouts(notice.FoldCut, s.Plan.Source, t.CutInFold, t.Finished, text)
+	l := lossOfRollouts(notice.FoldCut, s.Plan.Source, t.CutInFold, t.Finished, text)
+	l.stopsAtOnce = true
+	return l
 }
 
 // cutNotesAdvice names the limit that has truncated the notes.

@@ -204,7 +204,9 @@ func gatherFrom(can env.Abilities, channel *notice.Channel) {
 func pictureTokenLoss(p rundir.Progress) loss {
 	n := p.Stops[rollout.StopPictureToken]
 	text := fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, p.Finished)
-	return lossOfRollouts(notice.PictureToken, "", n, p.Finished, text)
+	l := lossOfRollouts(notice.PictureToken, "", n, p.Finished, text)
+	l.stopsAtOnce = true
+	return l
 }
 
 // timeLimitWarning returns a warning if a tool or a rollout has reached its time limit. That counts as a mistake of the
