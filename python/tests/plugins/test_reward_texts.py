@@ -87,13 +87,14 @@ def without_ids(messages):
 class RewardTextsTest(PluginTest):
     maxDiff = None
     limit = 1000  # tokens of a completion
+    turns = 16
 
     def setUp(self):
         super().setUp()
         (self.dir / "both.py").write_text(CODE)
         self.code = SimpleNamespace(**runpy.run_path(self.dir / "both.py"))
 
-    def from_focus(self, model, history, tools):
+    def from_focus(self, model, history, tools, **agent):
         """Returns what each reward has got, for each prompt."""
         model.tokenizer.save_pretrained(self.dir / "tokenizer")
         with model.served() as url:
@@ -106,7 +107,7 @@ class RewardTextsTest(PluginTest):
                             "tokenizer": str(self.dir / "tokenizer"),
                             "history": history,
                         },
-                        "agent": {"max_rollout_tokens": self.limit},
+                        "agent": {"max_rollout_tokens": self.limit} | agent,
                         "reward": [{"path": "both.py", "name": name} for name in ("for_verl", "for_trl")],
                         "search": {"size": 2},
                         "python": {"workers": 1},
@@ -124,7 +125,8 @@ class RewardTextsTest(PluginTest):
         async def generate(prompt_ids, **_):
             return TokenOutput(token_ids=model.reply(prompt_ids))
 
-        rollout = {"prompt_length": 2000, "response_length": self.limit, "multi_turn": {"max_parallel_calls": 2}}
+        multi_turn = {"max_parallel_calls": 2, "max_assistant_turns": self.turns}
+        rollout = {"prompt_length": 2000, "response_length": self.limit, "multi_turn": multi_turn}
         config = OmegaConf.merge(
             OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"), {"actor_rollout_ref": {"rollout": rollout}}
         )
@@ -213,6 +215,15 @@ class RewardTextsTest(PluginTest):
         self.limit = 20
         scripts = {"Long": [think("So.") + "long" * 9]}
         self.compare(chat_template_utils.qwen3_chat_template, "qwen3", scripts)
+
+    def test_verl_counts_no_turn_after_the_last_reply(self):
+        self.turns = 2
+        scripts = {"No turn left": [call(1), call(2)], "Malformed": [call("{")]}
+        model = scripted.Model(scripted.tokenizer_with(chat_template_utils.qwen2_5_chat_template), scripts)
+        played = self.from_focus(model, "keep", True, max_steps=self.turns, final_answer=False, max_parse_failures=1)
+        for prompt, (ours, _) in zip(scripts, played, strict=True):
+            with self.subTest(prompt):
+                self.assertEqual(ours, asyncio.run(self.from_verl(model, prompt, "qwen2")))
 
     def test_without_tools(self):
         self.compare(

@@ -46,5 +46,8 @@ def extra_info(sample: Sample) -> object:
     if not isinstance(info, dict):
         return info
     # For verl, the prompt is one turn, each reply is one, and all results of a reply together are one.
-    turns = list(itertools.groupby(message["role"] == "assistant" for message in sample["completion"]))
+    roles = (message["role"] == "assistant" for message in sample["completion"])
+    turns = [is_reply for is_reply, _ in itertools.groupby(roles)]
+    if turns and not turns[-1]:
+        turns.pop()  # verl's tool loop ends with a reply, also at a limit, so it never counts what comes after that
     return {**info, "num_turns": 1 + len(turns), "rollout_reward_scores": {}}
