@@ -63,7 +63,7 @@ def setup(trainer: Any) -> None:
         reward_loop_manager=SimpleNamespace(reward_loop_worker_handles=[]),
         resource_pool_manager=SimpleNamespace(get_n_gpus=lambda: RANKS),
         actor_rollout_wg=SimpleNamespace(
-            _dispatch_info={"actor": list(range(RANKS))},
+            _dispatch_info={"actor": [SimpleNamespace(dp_rank=rank) for rank in range(RANKS)]},
             compute_log_prob=lambda batch: compute_log_prob(model, batch),
             update_actor=lambda batch: update_actor(trainer.global_steps, batch),
             save_checkpoint=nothing,
