@@ -125,6 +125,19 @@ func TestARewardGetsEachPartThatItCanRead(t *testing.T) {
 	}
 }
 
+// python/tests/plugins/test_reward_texts.py compares this count with that of verl's own loop.
+func TestVerlCountsNoTurnAfterTheLastReply(t *testing.T) {
+	atLimit := twoTurns()
+	atLimit.Completion = append(atLimit.Completion, rollout.User("result"))
+	for isEarlier, want := range map[bool]string{false: "4", true: "5"} {
+		t.Run(want, func(t *testing.T) {
+			h := decodingHost(t)
+			h.Legacy.LastResultsAreTurn = isEarlier
+			assert.Equal(t, want, shownBy(t, showing(t, h, "solution_str, extra_info", "extra_info['num_turns']"), atLimit))
+		})
+	}
+}
+
 func TestOtherPartsAreNotSent(t *testing.T) {
 	from := twoTurns()
 	from.Notes, from.TurnAgents = []string{"note"}, []string{"solver"}

@@ -163,4 +163,6 @@ type Behaviors struct {
 	MaskingEndsPlan bool `json:"masking_ends_plan,omitempty"`
 	// FailedLeaveWeight gives the weight of a failed branch to its siblings.
 	FailedLeaveWeight bool `json:"failed_leave_weight,omitempty"`
+	// LastResultsAreTurn counts what follows the last reply in the num_turns of a reward in verl's form.
+	LastResultsAreTurn bool `json:"last_results_are_turn,omitempty"`
 }

@@ -38,6 +38,7 @@ class Legacy:
     running_scores_add_up = False
     schemas_is_tool = False
     null_replaces_default = False
+    last_results_are_turn = False
 
 
 NAMES = [name for name in vars(Legacy) if not name.startswith("_")]

@@ -84,6 +84,7 @@ func Legacy(number int, earlierRewards, earlierEpisodes bool) legacy.Behaviors {
 		b.NotesRequestCutEvenly = true
 		b.MaskingEndsPlan = true
 		b.FailedLeaveWeight = true
+		b.LastResultsAreTurn = true
 	}
 	if earlierEpisodes {
 		b.NotesAreLastReply = true
