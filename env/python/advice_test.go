@@ -7,8 +7,8 @@ import (
 )
 
 func TestOnlyAPlainFunctionIsToldToBeAsync(t *testing.T) {
-	require.Equal(t, "Make the function async, or more", (&code{hasNoThreads: true}).adviceOnWaits("more"))
-	require.Equal(t, "Await what the function waits for, or more", (&code{hasNoThreads: true, async: true}).adviceOnWaits("more"))
+	require.Equal(t, "Make the function async", (&code{hasNoThreads: true}).adviceOnWaits("more"))
+	require.Equal(t, "Await what the function waits for", (&code{hasNoThreads: true, async: true}).adviceOnWaits("more"))
 	require.Regexp(t, "threads.*must await", (&code{async: true}).adviceOnWaits("more"))
 	require.Regexp(t, "threads.*more$", (&code{}).adviceOnWaits("more"))
 }

@@ -132,9 +132,9 @@ func (k *code) adviceOnWaits(more string) string {
 	useThreads := fmt.Sprintf("If the code is thread-safe, set %s.threads, for example to 256; if not, %s", k.part, more)
 	switch {
 	case k.hasNoThreads && k.async:
-		return "Await what the function waits for, or " + more
+		return "Await what the function waits for"
 	case k.hasNoThreads:
-		return "Make the function async, or " + more
+		return "Make the function async"
 	case k.async:
 		return useThreads + ". An async function must await what it waits for"
 	}
@@ -166,7 +166,7 @@ func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out 
 		if k.answeredInTime(out, err) {
 			return nil
 		}
-		k.warn(notice.PythonOverloaded, "crowded", "several calls reached their time limit together, so they are tried again with fewer at once. To avoid this, raise python.limit or lower run.concurrency")
+		k.warn(notice.PythonOverloaded, "crowded", "several calls reached their time limit together, so they are tried again with fewer at once. To avoid this, lower run.concurrency; see `focus help python-overloaded`")
 	}
 	// The error of the time limit takes precedence. A call that may have been late only because of a queue must be
 	// tried again, and its own answer must not be scored.

@@ -35,6 +35,10 @@ func (s *scorer) warnOfTrainerState() {
 	case s.Trainer && s.host.job.Version == nil:
 		s.warn(notice.TrainerState, "trainer", "this job has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
 	case s.UnknownState != "" && s.host.job.Version != nil:
-		s.warn(notice.TrainerState, "trainer", "the trainer has not told focus %s of trainer_state, which therefore has a value that never changes. Pass max_steps to Job, or give values in reward.args, such as {trainer_state: {max_steps: 500}}", s.UnknownState)
+		fix := "Give values in reward.args, such as {trainer_state: {max_steps: 500}}"
+		if s.UnknownState == "max_steps" {
+			fix = "Pass max_steps to Job"
+		}
+		s.warn(notice.TrainerState, "trainer", "the trainer has not told focus %s of trainer_state, which therefore has a value that never changes. %s; see `focus help trainer-state`", s.UnknownState, fix)
 	}
 }

@@ -77,8 +77,8 @@ def checked_reward(row: Row) -> float:
     if lost := _lost(row):
         warn(
             "credit-lost",
-            f"the run has {lost}, but this trainer gets only rewards: give it the same setting, "
-            "or pass on the advantages of focus with prime-rl, Tinker or slime_advantages",
+            f"the run has {lost}, but this trainer gets only rewards: give it the same setting; "
+            "see `focus help credit-lost`",
             CreditWarning,
             stacklevel=3,
         )

@@ -59,7 +59,7 @@ func foldsText(f tally.Folds) string {
 		text += fmt.Sprintf(", from %.0f to %.0f tokens on average", mean(float64(f.Before), f.Measured), mean(float64(f.After), f.Measured))
 	}
 	if f.Cut > 0 {
-		text += fmt.Sprintf("; %d with truncated notes: raise max_reply_tokens in context, or max_tokens of c.ask. agent.max_rollout_tokens also cuts them", f.Cut)
+		text += fmt.Sprintf("; %d with truncated notes: see `focus help fold-cut`", f.Cut)
 	}
 	if f.FreedNothing > 0 {
 		text += fmt.Sprintf("; %d freed nothing or stayed above a trigger", f.FreedNothing)

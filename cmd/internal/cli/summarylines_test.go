@@ -26,6 +26,6 @@ func TestTheAdviceOnFoldsHoldsWithoutATrigger(t *testing.T) {
 }
 
 func TestOnlyCutNotesGetTheAdviceToAllowLongerOnes(t *testing.T) {
-	require.Contains(t, foldsText(tally.Folds{Count: 3, Measured: 3, Cut: 1}), "max_reply_tokens")
-	require.NotContains(t, foldsText(tally.Folds{Count: 3, Measured: 3, FreedNothing: 3}), "max_reply_tokens")
+	require.Contains(t, foldsText(tally.Folds{Count: 3, Measured: 3, Cut: 1}), "; 1 with truncated notes: see `focus help fold-cut`")
+	require.NotContains(t, foldsText(tally.Folds{Count: 3, Measured: 3, FreedNothing: 3}), "fold-cut")
 }

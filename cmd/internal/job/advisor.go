@@ -42,7 +42,8 @@ func (a *advisor) noAdvantageWarning() string {
 		}
 	}
 	if size == 1 && a.comparesRollouts() {
-		return fmt.Sprintf("each task has one rollout, and the advantage estimator %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw. If your trainer has a critic, write `credit: critic`", a.plan.Config.Credit.Kind)
+		return fmt.Sprintf("each task has one rollout, and the advantage estimator %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. %s; see `focus help no-advantage`",
+			a.plan.Config.Credit.Kind, a.plan.worded("Raise search.size to 2 or more"))
 	}
 	return ""
 }
@@ -68,5 +69,5 @@ func (a *advisor) unusedValues() string {
 	if key == "" || !a.algorithm.Values.valuesEveryNode() || a.algorithm.Strategy.Values() {
 		return ""
 	}
-	return fmt.Sprintf("%s does not rank its nodes by the value model. If it should, set search.%s", a.algorithm.Strategy.Name, key)
+	return fmt.Sprintf("%s does not rank its nodes by the value model. If it should, set %s", a.algorithm.Strategy.Name, a.plan.worded("`search."+key+"`"))
 }

@@ -45,6 +45,13 @@ func TestTheAdvisorJudgesThePenaltiesOfEachSourceAlone(t *testing.T) {
 	require.Contains(t, a.magnifiedWarning(&mixed), "`credit: rloo`")
 }
 
+func TestAGroupOfOneGetsOneFixInTheLanguageOfTheJob(t *testing.T) {
+	a := advisorOf(t, "search.size=1")
+	require.Contains(t, a.noAdvantageWarning(), "run. Raise search.size to 2 or more; see `focus help no-advantage`")
+	a.plan.FromPython = true
+	require.Contains(t, a.noAdvantageWarning(), `run. Raise search={"size": …} to 2 or more; see`)
+}
+
 func TestTheAdvisorLetsATeacherTeachWithOneRollout(t *testing.T) {
 	a := advisorOf(t, "search.size=1")
 	require.Contains(t, a.noAdvantageWarning(), "each task has one rollout")

@@ -24,28 +24,28 @@ func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
 		cure = "remove that key"
 	case risks[tally.RiskBudget] > 0:
 		cause = "search.budget has ended a search early, so short rollouts count more than long ones"
-		cure = "raise the budget or lower the size of the search, and limit each rollout with the keys of `agent`"
+		cure = "raise search.budget until no search reaches it"
 	case risks[tally.RiskUnfinished] > 0:
 		cause = "the search or its budget has left paths unfinished, and only the others are trained"
-		cure = "make the tree small enough for search.budget, and play each path to its end, as `search: pairs` does"
+		cure = "play each path to its end within the budget, as `search: pairs` does"
 	case risks[tally.RiskHindsight] > 0:
 		cause = "the search has read a reward or a value, and then forked a rollout that had gone on already"
-		cure = "choose each fork before sampling past it, as `search: pairs` does. Otherwise pass apart=True, which keeps the signs"
+		cure = "choose each fork before sampling past it, as `search: pairs` does"
 	case risks[tally.RiskUneven] > 0 && a.algorithm.Estimate.countsRollouts():
 		cause = "the advantage estimator counts the rollouts after a turn, and their number can depend on that turn"
-		cure = "use `credit: pairs` or `credit: td`, with the default of credit.value"
+		cure = "use `credit: td`, with the default of its `value`"
 	case risks[tally.RiskSurvivor] > 0:
 		cause = "the infrastructure has ended a rollout that had survived its `chance`, and stopped paths escape such failures"
-		cure = "mend the cause of the failures, or raise run.retries"
+		cure = "mend the cause of the failures"
 	case risks[tally.RiskMasked] > 0:
 		cause = "credit.overlong: mask has left out a rollout, so a rollout that is behind gains by running into a limit"
-		cure = "use `overlong: score`"
+		cure = "use `credit.overlong: score`"
 	case risks[tally.RiskNotes] > 0:
 		cause = "notes are trained that were sampled with other parameters than the job's"
 		cure = "remove `sampling` from the context manager"
 	case risks[tally.RiskGraded] > 0 && trainsOnlyRoots(s):
 		cause = "the size of a group depends on its rewards, which have more than two values"
-		cure = "use groups of a fixed size, without search.pilot and search.until_spread"
+		cure = "use groups of a fixed size, without `pilot` and `until_spread` in `search`"
 	default:
 		return ""
 	}

@@ -140,6 +140,10 @@ func TestAdviceIsInTheLanguageOfTheJob(t *testing.T) {
 	for advice, want := range map[string]string{
 		"Raise agent.max_tokens (now 8). Or not.":    `Raise agent={"max_tokens": …} (now 8). Or not.`,
 		"raise env.limits.call_time":                 `raise env={"limits": {"call_time": …}}`,
+		"use `credit.overlong: score`":               `use credit={"overlong": "score"}`,
+		"Set `sampling.temperature: 1`":              `Set sampling={"temperature": 1}`,
+		"write `reward: [env, …]`":                   `write reward=["env", …]`,
+		"add tasks.epochs":                           `add set={"tasks.epochs": …}`,
 		"use `credit: rloo`":                         `use credit="rloo"`,
 		"`context: {kind: segments, tokens: 128}`":   `context={"kind": "segments", "tokens": 128}`,
 		"`context: {kind: summarize, guided: true}`": "Summarize(guided=True)",

@@ -59,16 +59,16 @@ func (r *running) warnOfDisk(p rundir.Progress) {
 	if !known || isDone || !fills {
 		return
 	}
-	cure := "Make room, or set output.compression: zstd"
+	cure := "Make room on that disk"
 	switch {
 	case f.Room < math.MaxInt64:
-		cure = "Make room, or lower output.max_mib"
+		cure = "Lower output.max_mib"
 	case r.live.Plan.Driven():
 		cure = "Set output.max_mib, which deletes the oldest rollouts"
 	}
 	perHour := float64(f.Bytes) / f.elapsed.Hours()
-	r.live.Plan.Warnings.Warn(notice.DiskFills, fmt.Sprintf("at the present rate, the disk of %s is full in %s: it has %.3g GB free, and the run grows by %.3g GB an hour. %s",
-		r.Out, roughly(in), float64(free)/1e9, perHour/1e9, cure))
+	r.live.Plan.Warnings.Warn(notice.DiskFills, fmt.Sprintf("at the present rate, the disk of %s is full in %s: it has %.3g GB free, and the run grows by %.3g GB an hour. %s; see `focus help disk-fills`",
+		r.Out, roughly(in), float64(free)/1e9, perHour/1e9, r.live.Plan.worded(cure)))
 }
 
 func roughly(d time.Duration) string {

@@ -21,7 +21,7 @@ const (
 
 // copiesWarning returns a warning if most bytes of a group are copies of its task's large columns, and these copies
 // exceed costlyCopies. Otherwise the result is empty.
-func copiesWarning(rows []*dataset.Sample) string {
+func (p *Plan) copiesWarning(rows []*dataset.Sample) string {
 	if len(rows) == 0 {
 		return ""
 	}
@@ -47,5 +47,5 @@ func copiesWarning(rows []*dataset.Sample) string {
 		return ""
 	}
 	return fmt.Sprintf("each of the %d training sequences of task %q repeats its large columns. The copies take %.1f MiB, which is most of the group. "+
-		"In a new run, set output.large_columns: once", len(rows), rows[0].TaskID, float64(copies*large)/(1<<20))
+		"In a new run, set %s", len(rows), rows[0].TaskID, float64(copies*large)/(1<<20), p.worded("`output.large_columns: once`"))
 }

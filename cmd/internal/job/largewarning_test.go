@@ -29,7 +29,7 @@ func TestCopiesWarning(t *testing.T) {
 			meta += `,"` + string(rune('A'+i)) + `":"` + strings.Repeat("x", c.bytes) + `"`
 		}
 		row.Info.Task.Meta = []byte(meta + "}")
-		warning := copiesWarning(slices.Repeat([]*dataset.Sample{row}, c.rows))
+		warning := new(Plan).copiesWarning(slices.Repeat([]*dataset.Sample{row}, c.rows))
 		assert.Equal(t, c.warns, strings.Contains(warning, "output.large_columns: once"), name)
 	}
 }

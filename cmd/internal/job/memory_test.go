@@ -124,6 +124,6 @@ run: {retries: -1, concurrency: 64, give_up_after: 8}
 }
 
 func TestMemoryWithOneEpochGetsAWarning(t *testing.T) {
-	require.Contains(t, scheduleOf(t, "tasks.max_rest=8").unusedMaxRest(), "set tasks.epochs")
+	require.Contains(t, scheduleOf(t, "tasks.max_rest=8").unusedMaxRest(), "add tasks.epochs")
 	require.Empty(t, scheduleOf(t, "tasks.max_rest=8", "tasks.epochs=2").unusedMaxRest())
 }

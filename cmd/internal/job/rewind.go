@@ -48,10 +48,13 @@ func (j *mistakeJudge) use(key string, c rewind.JudgeConfig) (err error) {
 	return nil
 }
 
+// nameTheTurnInReward is the way to name the turn of a mistake that needs no further model.
+const nameTheTurnInReward = `Let a reward return {"score": 0, "mistake_turn": 7}`
+
 // nameTheTurn returns the advice for a job in which nothing names the turn of a mistake. section is "search" or
 // "credit", whichever needs that turn.
 func nameTheTurn(section string) string {
-	return `Let a reward return {"score": 0, "mistake_turn": 7}, or add ` + section + ".judge: {url: …}; see `focus help reference/trees`"
+	return nameTheTurnInReward + ", or add " + section + ".judge: {url: …}; see `focus help reference/trees`"
 }
 
 // readsMistakes reports whether the advantage estimator is `credit: mistake`, or adds up estimators that include it.
@@ -120,7 +123,7 @@ func noRewindWarning(p rundir.Progress) string {
 	if n == 0 || p.Rewind.Rewound > 0 || n < p.Rewind.Unused() || n < enoughEnds && p.InFlight > 0 {
 		return ""
 	}
-	return fmt.Sprintf("rewind has not gone back to any mistake, because nothing has named a turn in %d failed rollouts. %s", n, nameTheTurn("search"))
+	return fmt.Sprintf("rewind has not gone back to any mistake, because nothing has named a turn in %d failed rollouts. %s; see `focus help mistake-unknown`", n, nameTheTurnInReward)
 }
 
 // unpunishedWarning returns a warning if `credit: mistake` has had failed rollouts, and nothing has named the turn of a
@@ -130,5 +133,5 @@ func unpunishedWarning(p rundir.Progress) string {
 	if n == 0 || p.Mistakes.Named > 0 || n < enoughEnds && p.InFlight > 0 {
 		return ""
 	}
-	return fmt.Sprintf("`credit: mistake` has punished no turn, because nothing has named one in %d failed rollouts. %s", n, nameTheTurn("credit"))
+	return fmt.Sprintf("`credit: mistake` has punished no turn, because nothing has named one in %d failed rollouts. %s; see `focus help mistake-unknown`", n, nameTheTurnInReward)
 }

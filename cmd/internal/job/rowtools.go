@@ -30,12 +30,12 @@ func (s *Source) warnOfUnreadTools(ctx context.Context, t rollout.Task) error {
 	if read, err := s.readsColumn(ctx, column); read || err != nil {
 		return err
 	}
-	advice := "Use an environment that has these tools, or remove the column"
+	advice := "Use an environment that has these tools"
 	if s.inPython() {
-		advice = "Give the class the methods `schemas()`, which returns these tools, and `operation(name, arguments)`, which runs one. Or remove the column"
+		advice = "Give the class the methods `schemas()`, which returns these tools, and `operation(name, arguments)`, which runs one"
 	}
 	s.Plan.Warnings.WarnAbout(notice.ToolsUnread, s.Plan.Source,
-		fmt.Sprintf("%s: nothing reads the column %s, so the model does not get its tools, such as %s. %s", t.Origin, column, t.Tools[missing].Name, advice))
+		fmt.Sprintf("%s: nothing reads the column %s, so the model does not get its tools, such as %s. %s; see `focus help tools-unread`", t.Origin, column, t.Tools[missing].Name, advice))
 	return nil
 }
 

@@ -47,7 +47,7 @@ type running struct {
 func (r *running) Write(g engine.Group) error {
 	// Writing many copies of large columns can take long, so the warning about them comes first.
 	if plan := r.live.Plan; plan.Config.Output.LargeColumns.Format() == dataset.FormatVersion {
-		plan.Warnings.Warn(notice.ColumnsRepeat, copiesWarning(g.Rows.Samples))
+		plan.Warnings.Warn(notice.ColumnsRepeat, plan.copiesWarning(g.Rows.Samples))
 	}
 	r.warnOfReplies(g.Rows.Samples)
 	var outcome Outcome

@@ -106,7 +106,8 @@ func (sc *Schedule) unreachedTasksWarning() string {
 	if short == nil {
 		return ""
 	}
-	return "the mixture ends when its first source has no task left, so it runs " + strings.Join(short, " and ") + ". For more, set tasks.count of the job, or tasks.epochs of the smaller sources"
+	return "the mixture ends when its first source has no task left, so it runs " + strings.Join(short, " and ") +
+		sc.plan.worded(". For more, give the whole job tasks.count; see `focus help mix-shares`")
 }
 
 // unusedMaxRest returns a warning if the job sets tasks.max_rest, and no task can ever be left out for zero variance.
@@ -120,12 +121,12 @@ func (sc *Schedule) unusedMaxRest() string {
 		return "tasks.max_rest has no effect, because a critic learns from every group: remove it"
 	}
 	if sc.algorithm.Strategy.Rollouts == 1 {
-		return "tasks.max_rest has no effect, because a single rollout always has zero variance: set search.size to 2 or more"
+		return "tasks.max_rest has no effect, because a single rollout always has zero variance: " + sc.plan.worded("raise search.size to 2 or more")
 	}
 	for i, n := range o.Shares(sc.Planned) {
 		if s := sc.sources[i]; s.Plan.Config.Tasks.MaxRest > 0 && n > s.Tasks.Len() {
 			return ""
 		}
 	}
-	return "tasks.max_rest has no effect, because no task of the job comes twice: set tasks.epochs"
+	return "tasks.max_rest has no effect, because no task of the job comes twice: " + sc.plan.worded("add tasks.epochs")
 }

@@ -133,7 +133,8 @@ func (r *running) nameUnreproduced(g engine.Group) error {
 	text := fmt.Sprintf("task %s starts at the root, because its solved conversation is not reproduced: %s", g.Task.ID, why)
 	if r.unreproduced == nil {
 		r.unreproduced = map[rollout.TaskID]bool{}
-		text += fmt.Sprintf(". %s lists all such tasks; tasks.start.ignore lets times and the like differ", filepath.Join(r.Out, rundir.UnreproducedName))
+		text += fmt.Sprintf(". %s lists all such tasks; %s lets times and the like differ",
+			filepath.Join(r.Out, rundir.UnreproducedName), r.live.Plan.worded("tasks.start.ignore"))
 	}
 	r.unreproduced[key] = true
 	if len(r.unreproduced) <= maxNamed {

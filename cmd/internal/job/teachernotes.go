@@ -16,7 +16,7 @@ func (ts *teachers) warn(s *Source) {
 		return
 	}
 	self := section.Kind == selfKind
-	advice := "give the teacher a larger one, or lower policy.max_window"
+	advice := "give the teacher a larger one; see `focus help teacher-window`"
 	if self {
 		advice = "it is the policy's, so lower the limits in `agent` until a rollout leaves room for the hint"
 	}
@@ -34,7 +34,8 @@ func (ts *teachers) temperatureWarning() string {
 	c := ts.plan.Config
 	raw := ts.student.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask)
 	if temperature := c.Sampling.params().Temperature; ts.distill.Weight != 0 && temperature != 1 && !raw {
-		return fmt.Sprintf("`credit: distill` compares the teacher's logprobs at temperature 1 with the policy's at %v, so even a teacher with the same weights would change the policy. Set sampling.temperature to 1", temperature)
+		return fmt.Sprintf("`credit: distill` compares the teacher's logprobs at temperature 1 with the policy's at %v, so even a teacher with the same weights would change the policy. Set %s",
+			temperature, ts.plan.worded("`sampling.temperature: 1`"))
 	}
 	return ""
 }

@@ -43,7 +43,7 @@ func (a *advisor) branchAdvice(s *Source) string {
 		}
 		return "Lower " + key + " to about half of the replies or segments of a rollout"
 	case sparse, !everywhere && !segments:
-		return "Set search.branch_points to every_decision, and add `segments` to `context` to branch inside a reply"
+		return "Set `search.branch_points: every_decision`, and add `segments` to `context` to branch inside a reply"
 	case segments:
 		return "Lower `tokens` of the context manager `segments`"
 	}

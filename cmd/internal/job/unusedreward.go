@@ -60,5 +60,5 @@ func (s *Source) warnOfUnusedReward() {
 		what += " in " + s.Plan.Source
 	}
 	s.Plan.Warnings.WarnAbout(notice.EnvRewardUnused, s.Plan.Source, fmt.Sprintf("%s does not count, because `reward` replaces it. "+
-		"To add both, write `reward: [env, …]`. If it should not count, set warnings.env-reward-unused to ignore", what))
+		"To add both, write %s; see `focus help env-reward-unused`", what, s.Plan.worded("`reward: [env, …]`")))
 }

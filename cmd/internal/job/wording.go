@@ -1,16 +1,18 @@
 package job
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-const sections = `(agent|arrays|context|credit|env|output|parser|player|policy|python|reward|run|sampling|search)`
+const sections = `(agent|arrays|context|credit|env|output|parser|player|policy|python|reward|run|sampling|search|tasks)`
 
 var (
-	// settingInAdvice matches a section with its value, such as `credit: rloo`, or a key such as agent.max_steps.
-	settingInAdvice = regexp.MustCompile("`" + sections + ": ([^`]+)`|\\b" + sections + `((?:\.[a-z_]+)+)`)
+	// settingInAdvice matches a section or a key with its value, such as `credit: rloo` or `search.size: 8`, or a bare
+	// key such as agent.max_steps.
+	settingInAdvice = regexp.MustCompile("`" + sections + "(?:\\.[a-z_]+)*: ([^`]+)`|\\b" + sections + `((?:\.[a-z_]+)+)`)
 	wordInValue     = regexp.MustCompile(`[a-z][\w-]*`)
 
 	// ofSummarize has the advice that Python writes with the class of the manager.
@@ -36,11 +38,13 @@ func asArgument(setting string) string {
 	if argument, ok := ofSummarize[setting]; ok {
 		return argument
 	}
-	if section, value, hasValue := strings.Cut(strings.Trim(setting, "`"), ": "); hasValue {
-		return section + "=" + wordInValue.ReplaceAllString(value, `"$0"`)
+	key, value, _ := strings.Cut(strings.Trim(setting, "`"), ": ")
+	value = cmp.Or(wordInValue.ReplaceAllString(value, `"$0"`), "…")
+	// The argument `tasks` is mostly the list of the tasks, which has no place for a key.
+	if strings.HasPrefix(key, "tasks.") {
+		return `set={"` + key + `": ` + value + "}"
 	}
-	names := strings.Split(setting, ".")
-	value := "…"
+	names := strings.Split(key, ".")
 	for _, name := range slices.Backward(names[1:]) {
 		value = `{"` + name + `": ` + value + "}"
 	}

@@ -52,7 +52,7 @@ func TestTheCostOfRewritesIsToldWithTheFirstBatch(t *testing.T) {
 		require.NoError(t, err)
 		at := slices.IndexFunc(warnings, func(w notice.Warning) bool { return w.Code == notice.RowsRepeat })
 		require.NotEqual(t, -1, at, warnings)
-		assert.Regexp(t, fmt.Sprintf(`have %d tokens, .* times the %d .*packing.*policy\.history`, tokens, tokens-int(b.Metrics["row_tokens/repeated"])), warnings[at].Text)
+		assert.Regexp(t, fmt.Sprintf(`have %d tokens, .* times the %d .*packing.*focus help rows-repeat`, tokens, tokens-int(b.Metrics["row_tokens/repeated"])), warnings[at].Text)
 	})
 }
 

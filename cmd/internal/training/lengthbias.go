@@ -70,6 +70,6 @@ func (b *lengthBias) warning() string {
 	if gap <= minBiasErrors*standardError || shortfall < minBiasShortfall {
 		return ""
 	}
-	return fmt.Sprintf("the trainer has dropped %.0f of %.0f groups as stale. Their rollouts have %.0f generated tokens on average, and the trained rollouts have %.0f, which is %.0f %% less than the mean of all. So the training favours short rollouts: let the trainer wait for stale groups, or allow more staleness",
+	return fmt.Sprintf("the trainer has dropped %.0f of %.0f groups as stale. Their rollouts have %.0f generated tokens on average, and the trained rollouts have %.0f, which is %.0f %% less than the mean of all. So the training favours short rollouts: let the trainer wait for stale groups; see `focus help drops-favour-short`",
 		dropped.groups, groups, dropped.tokens/dropped.rollouts, trainedLength, 100*shortfall)
 }

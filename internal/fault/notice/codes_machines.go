@@ -70,7 +70,7 @@ var (
 		"Start only one job in this folder, or use another file system.")
 	DiskFills = define("disk-fills",
 		"At the present rate, the run fills its disk before it ends.",
-		"Make room, or set `output.compression`. A training can set `output.max_mib`.")
+		"Make room, or set `output.compression: zstd`. A training can set `output.max_mib`.")
 	SizeLimit = define("size-limit",
 		"The newest shards and the images in use do not fit into `output.max_mib`.",
 		"Raise the limit.")

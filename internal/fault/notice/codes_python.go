@@ -13,7 +13,7 @@ var (
 		"Pass `filled(group, num_generations)` for each group.")
 	_ = define("credit-lost",
 		"The trainer gets only rewards, so its advantages differ from those of the job.",
-		"Give the trainer the same setting, or use a plug-in; see `focus help training`.")
+		"Give the trainer the same setting, or use a plug-in. prime-rl, Tinker and `slime_advantages` also take the advantages of focus; see `focus help training`.")
 	_ = define("loss-unweighted",
 		"The trainer computes a term of its loss, such as KL or entropy, in a way that folds or trees change.",
 		"Switch that term off when you compare runs with and without folds or trees; see `focus help reference/trainers`.")

@@ -61,7 +61,7 @@ var (
 		"Write `add_get_reward = True` in the class, or `False` to count only those of `step`.")
 	EnvRewardUnused = define("env-reward-unused",
 		"The environment gives a reward, and the job's `reward` replaces it.",
-		"To add both, write `reward: [env, score.py]`. To record it without counting it, list `{kind: env, weight: 0}`.")
+		"To add both, write `reward: [env, score.py]`. To record it without counting it, list `{kind: env, weight: 0}`. If it should not count, ignore this warning.")
 	EnvClose = define("env-close",
 		"The method `close` of an environment failed, so a container or a file may be left.",
 		"Fix `close`.")

@@ -40,7 +40,7 @@ var (
 		"Give them a reference solution, and run `focus tasks --check` where a sandbox works.")
 	MixShares = define("mix-shares",
 		"The sources of a mixture cannot keep their shares, or some tasks are never run.",
-		"Change the weights, or give the sources more tasks or epochs.")
+		"Change the weights, or give the sources more tasks. To run more tasks, set `tasks.count` of the job, or `tasks.epochs` of the smaller sources.")
 	StartAtRoot = define("start-at-root",
 		"A task has no solved conversation, or the environment does not reproduce it. So its rollouts start at the beginning of the task.",
 		"Check the column of `tasks.start`. `tasks.start.ignore` lets times and the like differ.")
@@ -61,10 +61,10 @@ var (
 		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model should go on without the task, ignore the warning.")
 	FoldCut = define("fold-cut",
 		"A limit ended more than a tenth of the rollouts at a fold. It truncated the notes, or what stays after the fold fills the model's window.",
-		"Change the setting that the warning names. A shorter request for notes, or a model with a larger window, can help too. `credit.overlong` says how these rollouts are trained.")
+		"Change the setting that the warning names. Notes are truncated by `max_reply_tokens` in `context`, by `max_tokens` of `c.ask`, or by `agent.max_rollout_tokens`. A shorter request for notes, or a model with a larger window, can help too. `credit.overlong` says how these rollouts are trained.")
 	RowsRepeat = define("rows-repeat",
 		"The history is rewritten so often that at least two thirds of all tokens repeat the previous training sequence. In an average rollout, these are over 4,096 tokens. A trainer without packing computes them all.",
-		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new sequences, but the model then sees its old reasoning.")
+		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new sequences, but the model then sees its old reasoning. See `focus help reference/trainers`.")
 	DropsFavourShort = define("drops-favour-short",
 		"An asynchronous trainer drops stale groups, and these are clearly longer than the groups that it trains.",
 		"Let the trainer wait for stale groups, or allow more staleness.")
@@ -82,7 +82,7 @@ var (
 		"If the calls are malformed, show one in the prompt, or use `parser.accept`. If another parser reads them, remove `parser` from the job, or set the one that `focus doctor MODEL` names.")
 	NoAdvantage = define("no-advantage",
 		"All advantages of this job are 0, so a trainer learns nothing.",
-		"Sample at temperature 1 without `top_k`, and set `search.size` to 2 or more.")
+		"Sample at temperature 1 without `top_k`, and set `search.size` to 2 or more. To train on one rollout for each task, set `credit.singleton: raw`, which takes the reward as the advantage. If your trainer has a critic, write `credit: critic`.")
 	SamplingTruncated = define("sampling-truncated",
 		"`top_p`, `top_k` or `min_p` leave out tokens, which biases a trainer's importance ratios.",
 		"Remove them, or set `arrays: [sampling_mask]`.")
@@ -94,13 +94,13 @@ var (
 		"Set `Finish` in each `Completion`. `policytest.Run` checks all its fields.")
 	MistakeUnknown = define("mistake-unknown",
 		"Nobody has named the turn of the mistake in a failed rollout.",
-		"Let the environment or the reward name the turn, or give the job a judge; see `focus help reference/trees`.")
+		"Let the environment or the reward name the turn, or add `judge: {url: …}` to the section `search` or `credit` that needs the turn; see `focus help reference/trees`.")
 	TreeUnbranched = define("tree-unbranched",
 		"No rollout of a tree search had a place to branch, so the search has generated only independent rollouts.",
 		"Add `segments` to `context`, so that a tree can branch inside a reply.")
 	GradientBiased = define("gradient-biased",
 		"The search, the advantage estimator or a setting can reverse the sign of a gradient, so that a training makes a better move rarer.",
-		"Take the unbiased way that the warning names. If you reproduce a paper, or do not train on this run, ignore this warning.")
+		"Take the unbiased way that the warning names. If a budget ends searches, you can also make the search smaller, and limit each rollout with the keys of `agent`. If a search in Python forks by rewards, `apart=True` keeps the signs. `credit: pairs` is unbiased like `credit: td`. Against failures, a higher `run.retries` helps. If you reproduce a paper, or do not train on this run, ignore this warning.")
 	PenaltyMagnified = define("penalty-magnified",
 		"In many groups, the rewards differ far less than in others, as if only by a length penalty. `grpo` makes a full advantage of each difference, so a training can make a better move rarer.",
 		"Use `credit: rloo`. Its advantages are smaller, so a KL term weighs more. If you reproduce a paper, or do not train on this run, ignore this warning.")
@@ -130,7 +130,7 @@ var (
 		"Use a teacher of the same family of models.")
 	TeacherWindow = define("teacher-window",
 		"Some rollouts do not fit into the teacher's context length, and are not trained.",
-		"Give the teacher a larger context length, or lower the limits of the rollouts.")
+		"Give the teacher a larger context length, or lower `policy.max_window` or the limits of the rollouts.")
 	TeacherWeights = define("teacher-weights",
 		"A server of the teacher may have got other weights during the job.",
 		"Give the teacher servers of its own that get no updates, and list each in `urls`.")

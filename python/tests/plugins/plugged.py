@@ -136,7 +136,7 @@ class PluginTest(unittest.TestCase):
                 os.dup2(usual.fileno(), 2)
         printed = (self.dir / "stderr").read_text()
         self.assertEqual(
-            len(re.findall(r"\d+ tokens, [\d.]+ times .*packing.*policy.history", printed)), times, printed
+            len(re.findall(r"\d+ tokens, [\d.]+ times .*packing.*help rows-repeat", printed)), times, printed
         )
 
     def assert_names_replaced(self, start, size, temperature, length):

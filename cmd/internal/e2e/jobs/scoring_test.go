@@ -215,7 +215,7 @@ func TestScoringErrorsNameTheirLine(t *testing.T) {
 		require.Equal(t, c.code, code, printed)
 	}
 	_, printed := inRooms(t, "run", newDir(t), "search=beam", "value="+roomsCode, "credit=td")
-	require.Contains(t, printed, "set search.rank: estimate")
+	require.Contains(t, printed, "set `search.rank: estimate`")
 	_, printed = inRooms(t, "run", newDir(t), "credit.gamma=0.5")
 	require.Contains(t, printed, "write args: {gamma: …}")
 }

@@ -307,7 +307,7 @@ func TestWarningOfDistillAtAnotherTemperature(t *testing.T) {
 		code, _, errs := focus(t, "run", file, "--out", dir, "--set", "sampling.temperature="+set[0], "--set", "policy.logprobs="+set[1])
 		require.Equal(t, cmd.ExitDone, code, errs)
 		moves := slices.ContainsFunc(samplesIn(t, dir), func(s *dataset.Sample) bool { return max(slices.Max(s.Advantages), -slices.Min(s.Advantages)) > 0.01 })
-		assert.Equal(t, moves, strings.Contains(errs, "Set sampling.temperature to 1"), set)
+		assert.Equal(t, moves, strings.Contains(errs, "Set `sampling.temperature: 1`"), set)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestTheWarningOfBiasNamesItsCause(t *testing.T) {
 		"a budget that is enough":  {"agent: {max_steps: 8}, search: {size: 3, budget: {turns: 18}}", "", ""},
 		"a budget of leaves":       {"search: {budget: {leaves: 3}}", "", ""},
 		"a dropped path":           {own, forkAfter("1", "await t.expand(path * 2 * (path[0].id == 1))"), "left paths unfinished"},
-		"a fork by the reward":     {own, forkAfter("0", "path[-1].reward or await t.expand(path[:1])"), "apart=True"},
+		"a fork by the reward":     {own, forkAfter("0", "path[-1].reward or await t.expand(path[:1])"), "choose each fork before sampling past it"},
 		"the same, apart":          {own, forkAfter("0", "path[-1].reward or await t.expand(path[:1], apart=True)"), ""},
 		"a reward of another path": {own, forkAfter("1", "(await t.expand(path * 2))[0][-1].reward"), ""},
 		"uneven, by edges":         {own, uneven, ""},

@@ -38,13 +38,13 @@ func (r RowTokens) Describe() string {
 	return fmt.Sprintf("%d tokens, %.1f times the %d that remain if the sequences of a rollout share their prefixes", r.All, float64(r.All)/float64(once), once)
 }
 
-// Warning names the cost and its remedies. It is empty unless the rows are costly.
+// Warning names the cost and its remedy. It is empty unless the rows are costly.
 func (r RowTokens) Warning() string {
 	if !r.Costly() {
 		return ""
 	}
 	return fmt.Sprintf("the training sequences of %d rollouts have %s. Each rewrite of the history starts a new sequence. "+
-		"Use packing in the trainer, or policy.history: keep if it is the chat template that rewrites; see `focus help reference/trainers`", r.Rollouts, r.Describe())
+		"Use packing in the trainer; see `focus help rows-repeat`", r.Rollouts, r.Describe())
 }
 
 // rowTokensOf counts the tokens of one rollout.
