@@ -58,9 +58,9 @@ func (m *MaskObservations) constructed() *MaskObservations {
 }
 
 // constructed returns m itself, because its constructor only checks the options.
-func (m *PrefixSummary) constructed() *PrefixSummary { return m }
+func (m *PrefixSummary) constructed() *PrefixSummary { return m } //nolint:unused // byConstructor calls it
 
-func (m *ContextTools) constructed() *ContextTools {
+func (m *ContextTools) constructed() *ContextTools { //nolint:unused // byConstructor calls it
 	if m.operations != nil {
 		return m
 	}
@@ -70,7 +70,7 @@ func (m *ContextTools) constructed() *ContextTools {
 	return made
 }
 
-func (m *Workspace) constructed() *Workspace {
+func (m *Workspace) constructed() *Workspace { //nolint:unused // byConstructor calls it
 	if m.tools != nil {
 		return m
 	}
