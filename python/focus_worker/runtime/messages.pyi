@@ -114,6 +114,7 @@ class Behaviors(TypedDict):
     notes_request_cut_evenly: NotRequired[bool]
     masking_ends_plan: NotRequired[bool]
     failed_leave_weight: NotRequired[bool]
+    last_results_are_turn: NotRequired[bool]
 
 # env/python.columnAnswer, which Go reads.
 class ColumnAnswer(TypedDict):
