@@ -38,7 +38,7 @@ func (a *advisor) branchAdvice(s *Source) string {
 		return "A program branches only between the requests of its main agent, where search.branch_points allows it, and cannot use `segments`"
 	case levels.Segment > 1 && everywhere && !a.algorithm.forksOnlyAtRoot(s):
 		key := "search.segment"
-		if a.algorithm.Strategy.Name == "pairs" {
+		if a.plan.registry.Strategies.Key(a.plan.Config.Search, "steps") != nil {
 			key = "search.steps"
 		}
 		return "Lower " + key + " to about half of the replies or segments of a rollout"
