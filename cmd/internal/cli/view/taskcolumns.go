@@ -107,7 +107,8 @@ func startOfJSON(v gjson.Result, most int) any {
 	}
 	object, list := map[string]any{}, []any{}
 	for key, item := range v.ForEach {
-		if most -= len(key.Raw) + 1; most <= 0 {
+		most -= len(key.Raw) + 1
+		if most <= 0 {
 			break
 		}
 		start := startOfJSON(item, most)
