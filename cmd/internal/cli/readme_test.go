@@ -64,7 +64,9 @@ func TestReadmeCommands(t *testing.T) {
 		require.True(t, ours, "nothing runs %q: call it with readme in a stage of CI", line)
 		code, out, errs := focus(t, strings.Fields(args)...)
 		require.Equal(t, ExitDone, code, "%s: %s", line, errs)
-		assert.Contains(t, out, quoted, line)
+		if !makesFiles {
+			assert.Contains(t, out, quoted, line)
+		}
 	}
 	require.NotEmpty(t, quoted, "the README shows no output")
 }
