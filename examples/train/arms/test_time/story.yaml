@@ -4,7 +4,7 @@ name: story
 tasks:
   path: stories.jsonl
   columns: {prompt: "Write a simple story about {hero} for a small child. Use very short sentences."}
-policy: {kind: local, model: HuggingFaceTB/SmolLM2-135M-Instruct}
+policy: {kind: tinylm, model: HuggingFaceTB/SmolLM2-135M-Instruct}
 sampling: {temperature: 0.8}
 context: {kind: segments, tokens: 18, stop: [".", "!", "?"]}
 search: {kind: group, size: 1}

@@ -4,7 +4,7 @@ seeds: [4001, 4002, 4003, 4004, 4005, 4006]
 common:
   trial: trial.py:train
   job: job.yaml
-  set: {policy.kind: local, python.workers: 1}   # on a CPU, the local engine samples faster than transformers
+  set: {policy.kind: tinylm, python.workers: 1}   # on a CPU, the local engine samples faster than transformers
   model: HuggingFaceTB/SmolLM2-135M-Instruct
   device: cpu
   people: 1

@@ -4,7 +4,7 @@ seeds: [4001, 4002, 4003, 4004, 4005, 4006]
 common:
   trial: told.py:untrained
   job: job.yaml
-  set: {policy.kind: local, python.workers: 1, sampling.temperature: 1, search: {kind: group, size: 1}}
+  set: {policy.kind: tinylm, python.workers: 1, sampling.temperature: 1, search: {kind: group, size: 1}}
   model: HuggingFaceTB/SmolLM2-135M-Instruct
   held_out: 64
   examples: 0
