@@ -164,7 +164,7 @@ class SlimePluginTest(SlimeRoundTest):
         model, settings = self.rewriting()
         args = self.flags(*settings)
         args.hf_checkpoint = model
-        with self.assert_cost_told(1):
+        with self.assert_cost_told(2):  # at once, and with the final counts when the job closes
             self.train(args)
 
     def test_a_worker_plays(self):

@@ -254,7 +254,7 @@ class VerlPluginTest(VerlTrainerTest):
     def test_the_cost_of_a_rewritten_history_is_told(self):
         model, settings = self.rewriting()
         rollout = "actor_rollout_ref.rollout={n: 2, prompt_length: 1500}"
-        with self.assert_cost_told(1):
+        with self.assert_cost_told(2):  # at once, and with the final counts when the job closes
             self.step(self.trainer(f"actor_rollout_ref.model.path={model}", rollout, set=settings, server=self.serve()))
 
     def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
