@@ -2,7 +2,7 @@
 
 from itertools import pairwise
 
-from jobs import CHANCE, Job, rewards
+from jobs import CHANCE, OBSERVER, Job, rewards
 from rollouts import Reply, Rollout
 from user import game
 
@@ -28,7 +28,8 @@ def factor(job: Job, rollout: Rollout, node: int) -> float:
 
 def of_reply(job: Job, rollout: Rollout, reply: Reply) -> float:
     """Returns the reward of a sampled reply that does not end the game. The rewards of a job replace it."""
-    pays = rollout.env == "step" and rewards(job.features, rollout.env) == ["env"]
+    # A reward of weight 0 replaces nothing.
+    pays = rollout.env == "step" and rewards(job.features, rollout.env) in (["env"], [OBSERVER])
     return game.good(reply.move) / 32 if pays and reply.move is not None else 0.0
 
 

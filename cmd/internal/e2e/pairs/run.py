@@ -49,7 +49,6 @@ EVENTS = [
     "typed prefills",
     "exported targets",
     "folds in place by list",
-    "folds in place by prefix_summary",
     "folds in place by summarize",
     "folds retold for lack of room",
     "folds that max_folds prevents",
