@@ -116,7 +116,8 @@ type Abilities struct {
 	// LoadWeights replaces the weights by those in a checkpoint folder, and names them.
 	// Requests may run meanwhile. Those that begin after it has returned nil get the new weights.
 	LoadWeights func(ctx context.Context, checkpoint string, version rollout.PolicyVersion) error
-	// Restarted returns the URLs of the servers that answer, and that a restart has cost a trainer's weights.
+	// Restarted returns the URLs of the servers that answer, and that a restart has cost a trainer's weights. Once
+	// a request waits, it also returns those that a job with the same checkpoint has used until it was closed.
 	Restarted func(context.Context) []string
 	// Reload gives those servers the checkpoint of the last LoadWeights again, while the others work. A server gets work
 	// only if unchanged returns nil after it has read the files. Do not call it during a Pause.

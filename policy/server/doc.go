@@ -54,7 +54,8 @@
 //     refuses a connection.
 //
 // A server that has restarted can load the last checkpoint again (reload.go). It gets a new mark and a new proof as in an
-// update, and the others go on working.
+// update, and the others go on working. So can a server into which another job has loaded that same checkpoint, once
+// that job has ended and a request finds no server (handback.go).
 //
 // The job says when the policy is a teacher (teacher.go, silence.go):
 //

@@ -242,8 +242,11 @@ func (f *fleet) refusal(err error, detail string) error {
 	return &policy.Error{Kind: policy.KindRefused, Server: f.all()[0].conn.Name, Detail: detail, Err: err}
 }
 
-// noReplicaError returns the error for a request that no replica can take.
+// noReplicaError returns the error for a request that no replica can take, and notes that the request waits.
 func (f *fleet) noReplicaError() error {
+	f.mu.Lock()
+	f.served.newest.Load().awaited = true
+	f.mu.Unlock()
 	all := f.describeReplicas()
 	e := &policy.Error{Kind: policy.KindUnreachable, Server: all[0].URL}
 	if len(all) > 1 {

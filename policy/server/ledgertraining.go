@@ -105,7 +105,7 @@ func givenName(earlier, updated map[*replica]observedState, version string) stri
 
 // adoptLoaded makes name the newest weights, after this policy has loaded them itself. labels has the verified label
 // of each server that took them, by its address. The other servers get no proof.
-func (l *ledger) adoptLoaded(name string, labels map[string]update.Label) {
+func (l *ledger) adoptLoaded(name string, files update.Files, labels map[string]update.Label) {
 	t := &policy.Training{Update: update.NewMark(), Loaded: true, Proofs: map[string]string{}}
 	states := map[*replica]observedState{}
 	for _, r := range l.replicas {
@@ -114,7 +114,7 @@ func (l *ledger) adoptLoaded(name string, labels map[string]update.Label) {
 			t.Proofs[r.conn.Name] = byMark + label.Mark
 		}
 	}
-	l.adoptTrained(&weights{label: name, name: name, training: t}, states)
+	l.adoptTrained(&weights{label: name, name: name, training: t, files: files}, states)
 }
 
 // adoptTrained makes the trainer's weights w the newest. states has what each replica that answered has said at this

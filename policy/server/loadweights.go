@@ -70,8 +70,10 @@ func (wl *weightLoader) updateWeights(ctx context.Context, folder string, versio
 	if err != nil {
 		return update.Kept(err)
 	}
+	var files update.Files
 	if stamp := weightfiles.StampOf(folder); stamp != "" {
 		u.Unchanged = func() error { return stamp.Check(folder) }
+		files = update.Files(string(stamp) + " " + u.Checkpoint.Folder)
 	}
 	u.Report = report
 	u.Hold = wl.pauser.holdRequests
@@ -79,7 +81,7 @@ func (wl *weightLoader) updateWeights(ctx context.Context, folder string, versio
 	if trained {
 		u.OnLoaded = func(labels map[string]update.Label) {
 			wl.noteKind(u.Checkpoint)
-			wl.fleet.change(func(l *ledger) { l.adoptLoaded(string(version), labels) })
+			wl.fleet.change(func(l *ledger) { l.adoptLoaded(string(version), files, labels) })
 		}
 	}
 	err = u.Run(ctx)

@@ -121,10 +121,12 @@ func (p *Policy) lineage() (lineage policy.Lineage) {
 	return lineage
 }
 
-// Close stops watching the servers, waits for running abort requests and closes idle connections.
+// Close stops watching the servers, waits for running abort requests and closes idle connections. If the policy has
+// loaded a trainer's weights, it notes in the servers' labels that it no longer uses them.
 // The caller must cancel running Generate calls.
 func (p *Policy) Close() error {
 	p.background.stop()
+	p.loader.handBack()
 	p.network.closeIdle()
 	return nil
 }

@@ -99,6 +99,8 @@ func (w *weights) unproven(r *replica) error {
 		return nil
 	case pr == "":
 		return fmt.Errorf("is not known to have taken the weights %q: it was away or has restarted; it gets work after the next update", w.label)
+	case r.observed.Trained && r.observed.Name == w.label:
+		return fmt.Errorf("has loaded weights named %q, and nothing proves that they are this job's. If a second job has loaded them, close it, or use job.evaluate in its place", w.label)
 	}
 	return fmt.Errorf("has restarted or got other weights: it calls them %q, and the trainer's are %q; it gets work after the next update, or load them with focus weights", cmp.Or(r.observed.Name, "default"), cmp.Or(w.label, "default"))
 }

@@ -16,8 +16,9 @@ import (
 	"focus/rollout"
 )
 
-// restarted returns the replicas that answer, and that a restart has cost the trainer's weights. It asks each replica
-// that gets no work, because one that has lost its adapter is down, and nothing else reads its label.
+// restarted returns the replicas that answer, and that a restart has cost the trainer's weights. Once a request waits,
+// it also returns those that another job has handed back. It asks each replica that gets no work, because one that has
+// lost its adapter is down, and nothing else reads its label.
 func (wl *weightLoader) restarted(ctx context.Context) []*replica {
 	if wl.served.newest.Load().training == nil {
 		return nil
@@ -34,7 +35,9 @@ func (wl *weightLoader) restarted(ctx context.Context) []*replica {
 				return
 			}
 			wl.fleet.change(func(l *ledger) {
-				lost[i] = l.hasRestarted(r, s)
+				// While this job is idle, a third one may be about to use a server that was handed back.
+				w := l.served.newest.Load()
+				lost[i] = l.hasRestarted(r, s) || w.handedBack(s) && w.awaited
 				if lost[i] {
 					l.record(r, s) // so the label of the reload does not look like that of another training
 				}
@@ -124,11 +127,12 @@ func (l *ledger) adoptReloaded(labels map[string]update.Label) {
 	// The update gets a new id, and with it a new cache salt. A server that has restarted quickly may have computed
 	// prompts with its first weights under the old salt, and a cache outside the server would still have them.
 	t := &policy.Training{Update: update.NewMark(), Loaded: true, Proofs: maps.Clone(old.training.Proofs)}
-	w := &weights{label: old.label, name: old.name, training: t}
+	w := &weights{label: old.label, name: old.name, training: t, files: old.files}
 	for _, r := range l.replicas {
 		if label, ok := labels[r.conn.Name]; ok {
 			r.atUpdate = &observedState{Label: label}
 			r.record(*r.atUpdate, w)
+			r.takenOver = false
 			t.Proofs[r.conn.Name] = byMark + label.Mark
 		}
 	}

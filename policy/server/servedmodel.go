@@ -8,6 +8,7 @@ import (
 
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
 
@@ -52,6 +53,10 @@ type weights struct {
 	// training is set if a trainer says which weights are the newest. The label is then the trainer's name for them,
 	// unless that name is empty. The fleet's lock guards the proofs in training.
 	training *policy.Training
+	// files is set if this policy has loaded the weights for a trainer.
+	files update.Files
+	// awaited says that a request for these weights has found no server. The fleet's lock guards it.
+	awaited bool
 }
 
 // namedAdapter returns the adapter that a trainer has named last, or "". It takes the place of [Config.Model].

@@ -95,6 +95,15 @@ class RestartedServersTest(unittest.TestCase):
             self.restart()
             self.assertEqual(sampled(job.batch(2)), want)
 
+    def test_a_second_job_evaluates_the_same_weights(self):
+        want = self.calm()
+        with self.job("run", outage_wait="1m") as job:
+            job.update_weights(self.folder, 1)
+            with self.job("held-out") as second:
+                second.update_weights(self.folder, 1)
+                second.evaluate(count=2, rollouts=1)
+            self.assertEqual(sampled(job.batch(2)), want)
+
     def test_a_worker_goes_on_with_it(self):
         want = self.calm(groups_before=2)
         self.enterContext(unittest.mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))

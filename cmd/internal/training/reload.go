@@ -68,14 +68,14 @@ func (s *Session) reloadRestarted(ctx context.Context) bool {
 		return false // the job ends, or the server has died again
 	}
 	if err != nil {
-		err = fmt.Errorf("%s: a restart has lost the weights %q, and focus cannot load them again: %w. They get work after the next update. "+
+		err = fmt.Errorf("%s: a restart or another job has replaced the weights %q, and focus cannot load them again: %w. They get work after the next update. "+
 			"If no server is left, the job stops after run.outage_wait: then start the trainer again from its last checkpoint, and let it send its weights before the first batch", servers, w.Version, err)
 		s.noteLostWeights(err)
 		s.run.Plan.Warnings.WarnAbout(notice.WeightsUpdate, servers, err.Error())
 		return false
 	}
 	s.noteLostWeights(nil)
-	s.run.Plan.Warnings.WarnEach(notice.WeightsReloaded, fmt.Sprintf("%s: a restart had lost the weights %q, so focus has loaded them again from %s", servers, w.Version, w.Path))
+	s.run.Plan.Warnings.WarnEach(notice.WeightsReloaded, fmt.Sprintf("%s: a restart or another job had replaced the weights %q, so focus has loaded them again from %s", servers, w.Version, w.Path))
 	return true
 }
 
