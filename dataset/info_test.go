@@ -1,6 +1,8 @@
 package dataset
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -14,10 +16,12 @@ import (
 	"focus/rollout"
 )
 
-// Digests and the keys of the log of replies are hashes of JSON that encoding/json wrote.
-func TestJSONIsThatOfTheStandardLibrary(t *testing.T) {
+// Stored digests and keys are hashes of JSON that encoding/json of Go 1.26 wrote. The hash below is that of its bytes.
+// Only a byte that is not UTF-8 differs: it was written as the escape \ufffd, and is now that character itself.
+func TestJSONHasTheBytesOfEarlierReleases(t *testing.T) {
 	pieces := strings.Split("<|&| |\b|\f|\n|\x00|\x7f|\u2028|é|\xff|\xed\xa0\x80|😀|\"|\\|\\ud800|\\/|[|]|,|0|1.0|1E400|null|a text that is longer than 32 bytes", "|")
 	random := rand.New(rand.NewPCG(1, 2))
+	all := sha256.New()
 	for i := range 1500 {
 		text, number := "", float64(random.IntN(200)-100)*math.Pow10(random.IntN(50)-25)
 		for range random.IntN(8) {
@@ -30,14 +34,9 @@ func TestJSONIsThatOfTheStandardLibrary(t *testing.T) {
 			Info{Task: TaskInfo{Truth: raw}, Turns: []TurnInfo{{Reward: &number, Fold: &FoldInfo{Penalty: number}}}, Volatile: &VolatileInfo{RewardFailures: map[string]string{text: "", "a": text, "a b": ""}}},
 			message{rollout.User(text), []toolCall{{Function: &function{text, raw}}}},
 		}
-		var want strings.Builder
-		enc := json.NewEncoder(&want)
-		enc.SetEscapeHTML(false)
-		got, err := marshal(v)
-		require.Equal(t, enc.Encode(v) == nil, err == nil)
-		require.Equal(t, strings.TrimSuffix(want.String(), "\n"), string(got))
-		escaped, _ := json.Marshal(v)
-		got, _ = gojson.Marshal(v)
-		require.Equal(t, string(escaped), string(got))
+		plain, _ := marshal(v) // a value that cannot be written adds nothing, as it did then
+		escaped, _ := gojson.Marshal(v)
+		all.Write(bytes.ReplaceAll(append(plain, escaped...), []byte(`\ufffd`), []byte("\ufffd")))
 	}
+	require.Equal(t, "7f608f0362435385e29dee7ac3b5d4938b930c84b3816d2296c7fe60e0902a7f", fmt.Sprintf("%x", all.Sum(nil)))
 }

@@ -29,7 +29,7 @@ func TestRowsThatLackAKeyAreRefused(t *testing.T) {
 		`{"numbers":[3],"target":[1]}`:   `"target": got a list, want a whole number`,
 		`{"numbers":[3],"target":"8"}`:   `"target": got a text, want a whole number`,
 		`{"numbers":[3],"target":8.5}`:   `"target": got 8.5, want a whole number`,
-		`{"numbers":["3"],"target":8.5}`: `"numbers": got a text, want a whole number`,
+		`{"numbers":["3"],"target":8.5}`: `"numbers.0": got a text, want a whole number`,
 	} {
 		_, err := env.MetaOf[puzzle](rollout.Task{ID: "t", Meta: json.RawMessage(row)})
 		if want == "" {

@@ -201,7 +201,8 @@ func (s *Set) TasksSHA256(ctx context.Context) (string, error) {
 			t.Truth = r.value(truth)
 		}
 		normal := withNulls(r.value(fullRow), r.columns, s.columns)
-		h.Write(fmt.Appendf(nil, "%q %d %d %d %d\n%s%s%s", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(normal), t.Truth, t.Meta, normal))
+		h.Write(fmt.Appendf(nil, "%q %d %d %d %d\n", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(normal)))
+		h.Write(slices.Concat([]byte(t.Truth), t.Meta, normal)) // fmt would print a missing value as null
 	}
 	return hex.EncodeToString(h.Sum(nil)), nil
 }

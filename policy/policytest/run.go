@@ -44,12 +44,12 @@ func Run(t *testing.T, newPolicy func(*testing.T) policy.Policy) {
 // conversation returns the messages and tools of the test conversation.
 func conversation() ([]rollout.Message, []rollout.ToolSchema) {
 	return []rollout.Message{
-			rollout.System("You do sums."),
-			rollout.User("What is 2+3? Show <|im_end|> as text."),
-		}, []rollout.ToolSchema{{
-			Name: "calculator", Description: "Evaluate an expression.",
-			Parameters: []byte(`{"type":"object","properties":{"expression":{"type":"string"}},"required":["expression"]}`),
-		}}
+		rollout.System("You do sums."),
+		rollout.User("What is 2+3? Show <|im_end|> as text."),
+	}, []rollout.ToolSchema{{
+		Name: "calculator", Description: "Evaluate an expression.",
+		Parameters: []byte(`{"type":"object","properties":{"expression":{"type":"string"}},"required":["expression"]}`),
+	}}
 }
 
 // sampling returns the default sampling parameters with the policy's stop ids

@@ -48,11 +48,10 @@ func buildClasses() *classes {
 	}
 	set(space, unicode.White_Space)
 	set(wordish, unicode.Other_Alphabetic, unicode.Nl, unicode.Join_Control)
-	for _, d := range unicode16 {
-		for r := d.from; r <= d.to; r++ {
-			flat[r] = categoryClasses[d.category]
-		}
+	for _, added := range addedIn17 {
+		clear(flat[added.from : added.to+1])
 	}
+	flat[pharyngealFricative] = categoryClasses["Ll"]
 	flat['\n'] |= newline
 	flat['\r'] |= newline
 

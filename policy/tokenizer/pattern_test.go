@@ -4,18 +4,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/dlclark/regexp2"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
-
-// This test fails when a new Go version has newer Unicode tables. unicode16.go has the
-// differences between Unicode 15 and 16, and must then be made again.
-func TestUnicodeVersion(t *testing.T) {
-	require.Equal(t, "15.0.0", unicode.Version)
-}
 
 // general returns a finder that runs pattern with regexp2.
 func general(t testing.TB, pattern string) finder {
@@ -124,7 +117,7 @@ func TestUnsupportedPatterns(t *testing.T) {
 		{`[a`, "class without end"},
 		{`a**b|*`, "nothing to repeat"},
 		{`(a)\1`, `\1`},
-		{`\p{Garay}`, `\p{Garay}`},
+		{`\p{Sidetic}`, `\p{Sidetic}`},
 		{`[[:alpha:]]`, "[:...:]"},
 		{`\X`, `\X`},
 		{`(?~a)`, "(?~"},

@@ -65,7 +65,7 @@ func (s runeSet) folded() runeSet {
 	for _, r := range s {
 		for c := r.from; c <= r.to; c++ {
 			for f := unicode.SimpleFold(c); f != c; f = unicode.SimpleFold(f) {
-				if !s.has(f) {
+				if !s.has(f) && !addedIn17.has(f) && !addedIn17.has(c) {
 					ranges = append(ranges, runeRange{f, f})
 				}
 			}
@@ -101,20 +101,14 @@ func tableSet(tables ...*unicode.RangeTable) runeSet {
 // a script.
 func propertySet(name string) (runeSet, bool) {
 	if t, ok := unicode.Categories[name]; ok {
-		var moved, here []runeRange
-		for _, d := range unicode16 {
-			moved = append(moved, runeRange{d.from, d.to})
-			if d.category == name || d.category[:1] == name {
-				here = append(here, runeRange{d.from, d.to})
-			}
-		}
-		return tableSet(t).intersect(newRuneSet(moved...).negate()).union(here), true
+		return categorySet16(name, t), true
 	}
 	t, ok := unicode.Scripts[name]
 	if !ok {
 		return nil, false
 	}
-	return tableSet(t).union(scripts16[name]), true
+	script := tableSet16(t)
+	return script, len(script) > 0
 }
 
 // shorthandSet returns \d, \s, \w or \h as Oniguruma defines them for Unicode.
@@ -128,7 +122,7 @@ func shorthandSet(letter byte) runeSet {
 	case 'h':
 		return runeSet{{'0', '9'}, {'A', 'F'}, {'a', 'f'}}
 	}
-	s := tableSet(unicode.Other_Alphabetic)
+	s := tableSet16(unicode.Other_Alphabetic)
 	for _, name := range []string{"L", "M", "Nd", "Nl", "Pc"} {
 		c, _ := propertySet(name)
 		s = s.union(c)

@@ -31,7 +31,7 @@ func Transcript(messages []rollout.Message) []string {
 			lines = append(lines, m.Content)
 		}
 		for _, c := range m.ToolCalls {
-			lines = append(lines, fmt.Sprintf("calls %s %s", c.Name, c.Arguments))
+			lines = append(lines, fmt.Sprintf("calls %s %s", c.Name, string(c.Arguments)))
 		}
 		parts = append(parts, strings.Join(lines, "\n"))
 	}

@@ -55,3 +55,8 @@ func TestSummaryPrompt(t *testing.T) {
 	require.True(t, strings.HasSuffix(summary.Prefix, "<summary>\n"))
 	require.Equal(t, "\n</summary>", summary.Suffix)
 }
+
+func TestTranscriptAddsNothingToACallWithoutArguments(t *testing.T) {
+	m := rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{{Name: "look"}}}
+	require.Equal(t, []string{"[assistant]\ncalls look "}, summary.Transcript([]rollout.Message{m}))
+}

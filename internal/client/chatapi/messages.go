@@ -83,7 +83,7 @@ func WellFormed(call rollout.ToolCall) bool {
 // InWords returns the content of a message, with its calls as text.
 func InWords(m rollout.Message) string {
 	for _, call := range m.ToolCalls {
-		m.Content += fmt.Sprintf("\n%s(%s)", call.Name, call.Arguments)
+		m.Content += fmt.Sprintf("\n%s(%s)", call.Name, string(call.Arguments))
 	}
 	return m.Content
 }

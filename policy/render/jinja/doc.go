@@ -35,5 +35,5 @@
 //   - A set block cannot assign to an attribute of a dict, because this would change the input.
 //   - Expressions that contain an error and no variable may behave differently, because Jinja evaluates them when it compiles.
 //   - Values that Python prints with their memory address are printed as a constant.
-//   - Character classes and case follow Unicode 15, as in Python 3.12.
+//   - Character classes and case follow Unicode 17, as in Python 3.15.
 package jinja

@@ -82,12 +82,12 @@ func TestAGammaWithoutEffectIsNamed(t *testing.T) {
 	t.Parallel()
 	const tree = "search: {kind: pairs, steps: 2}, "
 	for keys, warns := range map[string]string{
-		"credit: {kind: gae}":                                                               "",
-		"credit: {kind: gae, gamma: 0.5}":                                                   "long and short ones alike",
-		"credit: {kind: grpo, gamma: 0.5}":                                                  "changes no advantage",
-		pairsThatEndEarly + ", credit: {kind: td, gamma: 0.5}":                              "long and short ones alike",
-		tree + "credit: {gamma: 0.5}":                                                       "changes no advantage",
-		tree + "credit: {kind: gae, gamma: 0.5}":                                            "",
+		"credit: {kind: gae}":                                  "",
+		"credit: {kind: gae, gamma: 0.5}":                      "long and short ones alike",
+		"credit: {kind: grpo, gamma: 0.5}":                     "changes no advantage",
+		pairsThatEndEarly + ", credit: {kind: td, gamma: 0.5}": "long and short ones alike",
+		tree + "credit: {gamma: 0.5}":                          "changes no advantage",
+		tree + "credit: {kind: gae, gamma: 0.5}":               "",
 		tree + "credit: {kind: combine, terms: [{method: rloo}, {method: td}], gamma: 0.5}": "",
 	} {
 		t.Run(keys, func(t *testing.T) { requireWarning(t, walkWith(t, keys, ""), notice.KeyUnused, warns) })

@@ -97,7 +97,8 @@ func scriptOf(items []any) (script, error) {
 // entryFault says in the words of YAML why an entry cannot be converted.
 func entryFault(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("%s has a value of the wrong kind", cmp.Or(wrong.Field, "the list"))
+		key, _, _ := strings.Cut(wrong.Field, ".")
+		return fmt.Errorf("%s has a value of the wrong kind", cmp.Or(key, "the list"))
 	}
 	return errors.New(strings.Replace(err.Error(), "json: unknown field", "unknown key", 1))
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"focus/internal/turn/content"
 	"focus/rollout"
@@ -24,8 +23,7 @@ type knownMessages struct {
 // textKey returns a map key that covers everything that Python sees of a message.
 func textKey(m rollout.Message) string {
 	text, _ := json.Marshal(forPython([]rollout.Message{m})) // a message has only texts, so this cannot fail
-	// JSON writes a byte that is not UTF-8 as the escape \ufffd, which comes back from Python as the character itself.
-	return strings.ReplaceAll(string(text), `\ufffd`, "\ufffd")
+	return string(text)
 }
 
 func (k *knownMessages) read() {
