@@ -1,7 +1,12 @@
 # Installs pinned tools into $cache. Call these with `need`.
 
-uv_version=0.13.15
-python_version=3.11.17
+uv_version=0.14.1
+node_version=26.10.0
+
+python_version=3.14.8 # that of .python-version: Ray, vLLM and LiteLLM's dependencies have no build for 3.15
+newest_python=3.15.1
+trainers_python=3.12.12 # verl allows no later one, and SkyRL no earlier one
+oldest_python=3.11.17 # the least that the package requires
 
 # pinned_python puts the Python of conda-forge first in the PATH. No check can then depend on a package that only
 # this machine has. It also starts and imports faster than a Python without optimizations, which pyenv builds.
@@ -9,6 +14,20 @@ pinned_python() {
 	command -v micromamba >/dev/null || return
 	conda_tool "python=$python_version" || return
 	PATH=$cache/conda/python-$python_version/bin:$PATH
+}
+
+# conda_python VERSION installs that Python of conda-forge, and prints its path.
+conda_python() { conda_tool "python=$1" >&2 && echo "$cache/conda/python-$1/bin/python"; }
+
+# python_of NAME prints the interpreter for the environment $cache/NAME.
+python_of() {
+	case $1 in
+	# The stages put these on each other's path, so they need the same Python.
+	train | peft | notebook | trainer-sources | verl-* | skyrl-* | engines | sglang | tinker-skyrl) conda_python "$trainers_python" ;;
+	trl-newest) conda_python "$newest_python" ;;
+	trl-oldest) conda_python "$oldest_python" ;;
+	*) command -v python3 ;;
+	esac
 }
 
 # uv ARG... runs the pinned uv.
@@ -21,12 +40,16 @@ install_uv() {
 }
 
 # venv NAME REQUIREMENTS [FLAG...] installs into the Python environment $cache/NAME, and removes
-# nothing from it. The flags are for `uv pip install`. $PYTHON is the interpreter of a new one.
+# nothing from it. The flags are for `uv pip install`.
 venv() { locked "$cache/venv-${1//\//-}" install_venv "$@" && collect_less "$1"; }
 install_venv() {
-	local home=$cache/$1
-	cmp -s "$2" "$home/installed.txt" && [ -x "$home/bin/python" ] && return
-	[ -x "$home/bin/python" ] || uv venv -q --seed --allow-existing -p "$(command -v "${PYTHON:-python3}" || echo "$PYTHON")" "$home" || return
+	local home=$cache/$1 python
+	python=$(python_of "$1") || return
+	# A cache can be older than the choice of a Python.
+	if [ "$("$home/bin/python" -V 2>/dev/null)" != "$("$python" -V)" ]; then
+		rm -rf "$home" && uv venv -q --seed -p "$python" "$home" || return
+	fi
+	cmp -s "$2" "$home/installed.txt" && return
 	uv pip install -q -p "$home/bin/python" -r "$2" "${@:3}" && cp "$2" "$home/installed.txt"
 }
 

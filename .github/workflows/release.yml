@@ -20,11 +20,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26.8" # exact, because another version gives other bytes
+          go-version: "1.27.5" # exact, because another version gives other bytes
           cache: false # a release takes nothing from other runs
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - run: FOCUS_SLOW_TESTS=1 go test -timeout 40m ./...
       - run: .ci/release "$RUNNER_TEMP/release"
       - name: Run the wheel, which must have the version of the tag

@@ -21,7 +21,10 @@ import (
 // sameRewards plays the example rollouts of a NeMo-Gym server on its example rows, whole and as cut.
 // The right reward is what the server gives for the row and the response as its files have them.
 func sameRewards(t *testing.T, url, name string) {
-	data := filepath.Join(os.Getenv(serversKey), "nemogym/lib/python3.13/site-packages/resources_servers", name, "data")
+	found, err := filepath.Glob(filepath.Join(os.Getenv(serversKey), "nemogym/lib/python3*/site-packages/resources_servers", name, "data"))
+	require.NoError(t, err)
+	require.Len(t, found, 1)
+	data := found[0]
 	e, err := nemogym.New(nemogym.Config{URL: url})
 	opened(t, e, err)
 	tasks, err := taskfile.Open(t.Context(), taskfile.Config{Paths: []string{filepath.Join(data, "example.jsonl")}})
