@@ -1,12 +1,16 @@
 """Hides the variables and constants of running tests from the model's code. It must work with Python 3.6."""
 
 import sys
+from opcode import opmap
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
     from types import CodeType
     from typing import Any
+
+# Since Python 3.14, these instructions hold a constant in their argument, and co_consts lacks it.
+INLINE_CONSTANTS = [opmap[name] for name in ("LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT") if name in opmap]
 
 
 def calling_code(frame: "Any") -> "list[CodeType]":
@@ -19,8 +23,18 @@ def calling_code(frame: "Any") -> "list[CodeType]":
     return found
 
 
+def without_inline_constants(bytecode: bytes) -> bytes:
+    blanked = bytearray(bytecode)
+    for at in range(0, len(blanked), 2):
+        if blanked[at] in INLINE_CONSTANTS:
+            blanked[at + 1] = 0
+    return bytes(blanked)
+
+
 def without_data(value: "Any") -> "Any":
-    """Returns constants or variables without what could be an expected value."""
+    """Returns bytecode, constants or variables without what could be an expected value."""
+    if isinstance(value, bytes):
+        return without_inline_constants(value)
     if isinstance(value, tuple):
         return (None,) * len(value)
     # A logger asks for its caller's __name__, and a decorator for the function that it overloads.
@@ -55,5 +69,8 @@ def hide_frames(
     hide(type(frame), "f_locals")
     hide(type(frame), "f_globals")
     hide(type(frame.f_code), "co_consts")
+    if INLINE_CONSTANTS:
+        hide(type(frame.f_code), "co_code")
+        hide(type(frame.f_code), "_co_code_adaptive")
     # Python 3.12 and older use the second name.
     (vars(sys).get("_clear_internal_caches") or vars(sys)["_clear_type_cache"])()
