@@ -8,9 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 )
 
-// checkLevels reads the fields of objects in a Parquet row group once more, to find damage in the definition levels,
+// checkLevels reads the nested columns of a Parquet row group once more, to find damage in the definition levels,
 // which say which rows have a value. The Arrow library takes a level that is too high for a null, and then gives each
-// later row the value of the row before. Lists are left out: they hold the prompts, which take too long to read twice.
+// later row the value of the row before.
 func checkLevels(group *file.RowGroupReader) error {
 	for i := range group.NumColumns() {
 		descriptor := group.MetaData().Schema.Column(i)
@@ -18,8 +18,7 @@ func checkLevels(group *file.RowGroupReader) error {
 		// A definition level has only as many bits as the highest level needs. If the highest is 1, 3 or 7, no level
 		// can be too high.
 		fillsItsBits := highest&(highest+1) == 0
-		inList := descriptor.MaxRepetitionLevel() > 0
-		if fillsItsBits || inList {
+		if fillsItsBits {
 			continue
 		}
 		if err := checkColumn(group, i, highest); err != nil {
