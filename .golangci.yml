@@ -17,9 +17,9 @@ linters:
     # A switch over rollout.StopReason names every reason, so that a new reason shows each place that must decide on it.
     exhaustive:
       default-signifies-exhaustive: false # a default would take a new reason unseen
-      ignore-enum-members: '\.StopTaskFailed$' # no rollout ends with it
+      ignore-constants: '\.StopTaskFailed$' # no rollout ends with it
       # This matches each name that does not end in StopReason. Go's regular expressions have no "not".
-      ignore-enum-types: '([^n]|[^o]n|[^s]on|[^a]son|[^e]ason|[^R]eason|[^p]Reason|[^o]pReason|[^t]opReason|[^S]topReason)$'
+      ignore-types: '([^n]|[^o]n|[^s]on|[^a]son|[^e]ason|[^R]eason|[^p]Reason|[^o]pReason|[^t]opReason|[^S]topReason)$'
     gocritic:
       disable-all: true
       enabled-checks:

@@ -69,7 +69,9 @@ def trl(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: lis
 
     def sample(ids: list[int], response: list[int], number: int) -> Sample:
         ones = np.ones(len(response), np.float32)
-        return Sample(np.array(ids), np.array(response), ones > 0, 0 * ones, ones, weight=len(ones), number=number)
+        prompt_ids = np.array(ids, np.int32)
+        response_ids = np.array(response, np.int32)
+        return Sample(prompt_ids, response_ids, ones > 0, 0 * ones, ones, weight=len(ones), number=number)
 
     class Scripted(FocusTrainer):
         def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:

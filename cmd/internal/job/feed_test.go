@@ -36,7 +36,8 @@ func TestAStopEndsTheWalkOverWrittenTasks(t *testing.T) {
 	log, err := l.store.openLog(t.TempDir())
 	require.NoError(t, err)
 	f := &feed{sources: l.Sources, schedule: l.Schedule, order: l.Schedule.Order(), left: l.Schedule.Planned, log: log, written: map[rollout.TreeID]bool{}}
-	for task := range l.Schedule.Tasks() {
+	for task, err := range l.Schedule.Tasks() {
+		require.NoError(t, err)
 		f.written[l.Plan.seed().Tree(task)] = true
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -63,7 +63,7 @@ def _sums(sketcher: Sketcher, runs: Sequence[Run], tasks: Sequence[tuple[str, st
                 sums.square[task] += gradient @ gradient
                 sums.useful[task] += 1
                 sums.drift[task] += np.mean(drift)
-    if (distance := out[0].drift.sum() / max(out[0].useful.sum(), 1)) > MAX_DRIFT:
+    if (distance := out[0].drift.sum() / max(int(out[0].useful.sum()), 1)) > MAX_DRIFT:
         raise ValueError(
             f"the logprobs of --model differ from those of {runs[0].path} by {distance:.2f} a token: "
             "name the weights that sampled, record the sampling mask or sample without truncation, and record processed logprobs"

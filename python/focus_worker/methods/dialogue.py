@@ -11,7 +11,7 @@ import math
 import sys
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from types import FrameType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ..boundary.results import NoScore
 from ..runtime import clock
@@ -218,11 +218,10 @@ class Dialogue:
                 "lines": [request.line for request in self.sent],
                 **report,
             }
-        answer: MethodStep
         answer, error = self.task.result()
         if error:
             raise error
-        return answer
+        return cast("MethodStep", answer)
 
     async def end(self) -> None:
         """Cancels the tasks that still wait for focus.

@@ -196,7 +196,7 @@ class GivenTree(Tree):
     ) -> Coroutine[Any, Any, list[list[Node]]]:
         starts = self._own(nodes)
         steps = native(steps)
-        if isinstance(steps, bool) or not isinstance(steps, numbers.Integral) or not 0 <= steps < 2**31:
+        if isinstance(steps, bool) or not isinstance(steps, numbers.Integral) or not 0 <= int(steps) < 2**31:
             refuse(f"t.expand: steps is {steps!r}, and must be a whole number; 0 runs to the end")
         chance = native(chance)
         if isinstance(chance, bool) or not isinstance(chance, numbers.Real) or not 0 < float(chance) <= 1:

@@ -38,8 +38,13 @@ func (q *Queue) Pack(ctx context.Context, value any) (Parcel, error) {
 		q.Drop(ctx, p.Parcel)
 		return Parcel{}, err
 	}
-	p.Last = s2.Encode(p.Last, p.open)
+	p.Last = compress(p.Last, p.open)
 	return p.Parcel, nil
+}
+
+// compress writes S2, which the workers of earlier releases read. Its successor has another format.
+func compress(buffer, data []byte) []byte {
+	return s2.Encode(buffer, data) //nolint:staticcheck // see above
 }
 
 type packer struct {
@@ -57,7 +62,7 @@ func (p *packer) Write(b []byte) (int, error) {
 		if len(rest) == 0 {
 			break
 		}
-		p.Last = s2.Encode(p.Last, p.open)
+		p.Last = compress(p.Last, p.open)
 		p.open = p.open[:0]
 		stored, err := p.q.js.Publish(p.ctx, p.q.subject(parcels, p.ID), p.Last)
 		if err != nil {

@@ -36,7 +36,7 @@ for row in rows:
             continued and turn["n"] < turn["max_tokens"] and text(ids[:end]).endswith(STOP)
         )
         found["tool calls"] += turn.get("tool_calls", 0)
-        if continued and following["node"] != turn["node"]:
+        if continued and following and following["node"] != turn["node"]:
             children[row["tree_id"], turn["node"]].add(following["node"])
     found["masked prompts"] += PLACEHOLDER in text(ids[: row["prompt_len"]])
     sampled = {tag for tag, start in zip(row["span_tag"], row["span_start"], strict=True) if row["sampled_mask"][start]}

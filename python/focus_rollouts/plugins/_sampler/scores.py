@@ -52,7 +52,9 @@ def score_together(model: PreTrainedModel | PeftModel, requests: Sequence[Reques
 
     before = Request([], 0, 0)
     for request in sorted(requests, key=lambda request: (request.top, request.prompt)):
-        shared = common(np.array(before.prompt), np.array(request.prompt)) if before.top == request.top else 0
+        shared = 0
+        if before.top == request.top:
+            shared = common(np.array(before.prompt, np.int32), np.array(request.prompt, np.int32))
         start = max(shared - 1, 0)  # the last shared id predicts the first new one
         ids = torch.tensor(request.prompt[start:], device=model.device)
         request.tokens = before.tokens[:start] + _scored(

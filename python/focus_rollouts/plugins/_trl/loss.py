@@ -152,7 +152,8 @@ class RowsTrainer(DealingTrainer):
 
         def forward() -> Scores:
             if "packed" in part:
-                return (*part["packed"].scores(model, self.accelerator, usual.responses), None)
+                logprobs, entropies = part["packed"].scores(model, self.accelerator, usual.responses)
+                return logprobs, entropies, None
             # The pass keeps TRL's width for a script without folds or trees, so that even the rounding is the same as
             # in TRL. It also does with NEFTune, whose noise depends on the width.
             if part.get("whole_rollouts", self._whole_rollouts) or self.args.neftune_noise_alpha:

@@ -52,7 +52,8 @@ class Script:
         environment_factory: Callable[[], object] | Mapping[str, Callable[[], object]] | None,
         reward_funcs: object = None,
     ) -> None:
-        self._takes_episodes = any(map(asked_by, reward_funcs if isinstance(reward_funcs, list) else [reward_funcs]))
+        rewards = reward_funcs if isinstance(reward_funcs, list) else [reward_funcs]
+        self._takes_episodes = any(asked_by(reward) for reward in rewards if callable(reward))
         sources: list[str | None] = [None] if tools or environment_factory else []
         if isinstance(environment_factory, dict):
             sources = list(environment_factory)

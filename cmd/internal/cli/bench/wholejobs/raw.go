@@ -3,11 +3,12 @@ package wholejobs
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"sync"
@@ -27,7 +28,11 @@ func (r *runner) recordRequests(ctx context.Context, w workload, server string) 
 	var bodies [][]byte
 	forward := httputil.NewSingleHostReverseProxy(target)
 	forward.ErrorLog = log.New(io.Discard, "", 0) // focus reports what fails
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	proxy := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		body, err := io.ReadAll(req.Body)
 		if err == nil && req.URL.Path == "/v1/completions" {
 			mu.Lock()
@@ -36,13 +41,18 @@ func (r *runner) recordRequests(ctx context.Context, w workload, server string) 
 		}
 		req.Body = io.NopCloser(bytes.NewReader(body))
 		forward.ServeHTTP(w, req)
-	}))
+	})}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = proxy.Serve(listener) }) // if it ends early, the job fails
 	w.tasks = min(w.tasks, max(2, 16/w.turns))
-	one, err := r.playFocus(ctx, w, proxy.URL)
-	proxy.Close()
+	one, err := r.playFocus(ctx, w, "http://"+listener.Addr().String())
+	err = errors.Join(err, proxy.Close())
+	serving.Wait()
 	if err != nil {
 		return nil, err
 	}
+	mu.Lock()
+	defer mu.Unlock()
 	// Before its first turn, focus probes the server on the same route.
 	probes := len(bodies) - int(one.Turns)
 	if probes < 0 {
