@@ -53,7 +53,9 @@ func New(data []byte) (rollout.Picture, error) {
 	if err != nil {
 		return rollout.Picture{}, err
 	}
+	source := ""
 	if m := readMetadata(format, data); m.rewrite || !opaque(pixels) {
+		source = hash(data)
 		pixels = upright(onWhite(format, pixels), m.orientation)
 		data, err = encode(pixels)
 		if err != nil {
@@ -61,7 +63,16 @@ func New(data []byte) (rollout.Picture, error) {
 		}
 	}
 	size := pixels.Bounds().Size()
-	return rollout.Picture{SHA256: hash(data), Width: size.X, Height: size.Y, File: &file{data: data}}, nil
+	return rollout.Picture{SHA256: hash(data), Width: size.X, Height: size.Y, File: &file{data: data, source: source}}, nil
+}
+
+// SourceHash returns the hash of the bytes that [New] was given, if New has written them again as a PNG.
+// That PNG has other bytes with another release of Go, so its own hash cannot show that a file is unchanged.
+func SourceHash(p rollout.Picture) (sha256 string, isRewritten bool) {
+	if f, ok := p.File.(*file); ok && f.source != "" {
+		return f.source, true
+	}
+	return p.SHA256, false
 }
 
 // Check reads only the head of a file, and returns the name of its format. It refuses what is no picture or is

@@ -184,6 +184,8 @@ type file struct {
 	data   []byte
 	store  *Store
 	sha256 string
+	// source is the hash of the file that New has rewritten, or empty. It never changes.
+	source string
 }
 
 func (f *file) Bytes() ([]byte, error) {
