@@ -139,3 +139,13 @@ func TestWhatASandboxGetsOfAProgram(t *testing.T) {
 		})
 	}
 }
+
+func TestMiniSWEAgentCompactsWhileAReplyStillFits(t *testing.T) {
+	for want, s := range map[string]launchSettings{
+		"28000":      {Window: 30000, MaxTokens: 2000},
+		"20000":      {Window: 30000, MaxTokens: 30000},
+		"2147483647": {MaxTokens: 2000},
+	} {
+		require.Contains(t, miniSWEAgent.Launch(s).Args, "--config=model.context_window="+want)
+	}
+}

@@ -1,5 +1,10 @@
 package program
 
+import (
+	"math"
+	"strconv"
+)
+
 // preset says how a well-known agent program is started.
 type preset struct {
 	// Program is looked for beside python.interpreter and in the PATH. Install says how to get it.
@@ -56,10 +61,16 @@ var presets = map[string]preset{
 var miniSWEAgent = preset{
 	Program: "mini", Install: "pip install mini-swe-agent", OnlyText: true,
 	Launch: func(s launchSettings) launch {
+		// Since release 3, it compacts its context near this length, and does not start without one.
+		longestPrompt := math.MaxInt32
+		if s.Window > 0 {
+			longestPrompt = max(s.Window-s.MaxTokens, s.Window*2/3)
+		}
 		return launch{
 			Args: []string{
 				"--agent-class=default", "--model=openai/" + s.Model, "--cost-limit=0", "--task=" + s.Prompt,
 				"--config=mini.yaml", "--config=model.model_kwargs.api_base=" + s.URL + "/v1",
+				"--config=model.context_window=" + strconv.Itoa(longestPrompt),
 			},
 			// LiteLLM would download its list of prices.
 			Env: []string{"MSWEA_CONFIGURED=true", "MSWEA_SILENT_STARTUP=1", "MSWEA_COST_TRACKING=ignore_errors", "LITELLM_LOCAL_MODEL_COST_MAP=True"},
