@@ -34,7 +34,7 @@ func interpreter(t *testing.T, name string) string {
 	}
 	python := filepath.Join(folder, name, "bin", "python")
 	if _, err := os.Stat(python); err != nil {
-		t.Skipf("%s has no environment %s; cmd/internal/e2e/worlds/servers/install says what it needs", folder, name)
+		t.Skipf("%s has no environment %s; cmd/internal/e2e/worlds/servers/install makes it", folder, name)
 	}
 	return python
 }

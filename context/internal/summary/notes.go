@@ -58,8 +58,9 @@ func ParseNotes(text string) (Notes, error) {
 // malformed turns a decoding error into one that does not name Go types.
 func malformed(err error) error {
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && t.Field != "" {
-		// The model reads this text. Field also has the place within a list, which would change the prompts of stored runs.
-		key, _, _ := strings.Cut(t.Field, ".")
+		// The model reads this text. Field has the model's letter case and the place within a list,
+		// which would change the prompts of stored runs.
+		key, _, _ := strings.Cut(strings.ToLower(t.Field), ".")
 		return fmt.Errorf("%s cannot be a %s", key, t.Value)
 	}
 	if key, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {

@@ -91,7 +91,9 @@ for ask, stream in ways:
     ), late
 
 lenient: Any = openai.OpenAI(base_url=URL + "/v1", api_key="key")  # the SDK's type lacks the null that ends no choice
-chunks = lenient.completions.create(model="late empty", prompt="hi", stream=True)
+# The SDK calls this route deprecated, and programs still use it.
+with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+    chunks = lenient.completions.create(model="late empty", prompt="hi", stream=True)
 assert [chunk.choices[0].finish_reason for chunk in chunks] == [None, "stop"]
 assert [m.id for m in oai.models.list()] == [oai.models.retrieve("m").id] == ["m"]
 lax: Any = anthropic.Anthropic(base_url=URL, auth_token="key")
