@@ -4,6 +4,7 @@ The argument is a seed.
 """
 
 import json
+import multiprocessing
 import random
 import sys
 from unittest import mock
@@ -16,6 +17,7 @@ from evalplus.eval import PASS, untrusted_check
 from evalplus.eval._special_oracle import MBPP_OUTPUT_NOT_NONE_TASKS
 from evalplus.gen.util import trusted_exec
 
+multiprocessing.set_start_method("fork")  # otherwise each process of the checker would run this script again
 rng = random.Random(int(sys.argv[1]))
 
 

@@ -9,6 +9,8 @@ tests = Path("tests.py").read_text()
 if "solution" in tests:
     command = ["-m", "pytest", "-q", "tests.py"]
 else:
-    Path("both.py").write_text(reply + "\n" + tests)
+    # Since Python 3.14, a new process would run the tests again, which no reply can prevent.
+    forks = "import multiprocessing; multiprocessing.set_start_method('fork')\n" if "multiprocessing" in reply else ""
+    Path("both.py").write_text(forks + reply + "\n" + tests)
     command = ["-m", "unittest", "both"] if "unittest" in tests else ["both.py"]
 sys.exit(subprocess.run([sys.executable, *command], check=False).returncode)
