@@ -32,7 +32,6 @@ func TestAJobTakesBackItsServersFromOneThatHasEnded(t *testing.T) {
 			require.Empty(t, f.truth(p))
 			require.Equal(t, []string{"http://a", "http://b"}, can.Restarted(t.Context()))
 			require.NoError(t, can.Reload(t.Context(), folder, sameFiles))
-			time.Sleep(time.Minute) // a health check that began before the reload keeps its server out until the next one
 			require.Equal(t, "a:1=one b:1=one", f.truth(p))
 		}
 	})

@@ -37,6 +37,15 @@ type weightsQuery struct {
 	next time.Time
 }
 
+// drain returns when the query that is on its way, if any, has been passed on to the fleet, or when ctx ends.
+func (q *weightsQuery) drain(ctx context.Context) {
+	select {
+	case q.lock <- struct{}{}:
+		<-q.lock
+	case <-ctx.Done():
+	}
+}
+
 // askWeights returns what a replica says about its weights, in answer to a query that was sent after this call began.
 // It passes the answer on to the fleet.
 func (ob *observer) askWeights(ctx context.Context, r *replica) (observedState, error) {

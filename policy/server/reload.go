@@ -90,12 +90,14 @@ func (wl *weightLoader) reload(ctx context.Context, folder string, unchanged fun
 	}
 	u.Servers = nil
 	var errs []error
+	var reloading []*replica
 	for _, r := range wl.restarted(ctx) {
 		if err := wl.tracker.checkStartedAsBefore(ctx, r, u.Checkpoint.Folder); err != nil {
 			errs = append(errs, wl.tracker.prober.withAddress(r, err))
 			continue
 		}
 		u.Servers = append(u.Servers, r.conn)
+		reloading = append(reloading, r)
 	}
 	if len(u.Servers) == 0 {
 		return cmp.Or(errors.Join(errs...), blame.Mark(blame.Gone, policy.ErrNoServer))
@@ -103,6 +105,10 @@ func (wl *weightLoader) reload(ctx context.Context, folder string, unchanged fun
 	// No request is held back. These servers get none before they have a proof, and the others keep their weights.
 	u.Unchanged = unchanged
 	u.OnLoaded = func(labels map[string]update.Label) {
+		// An answer from before the reload would otherwise replace the new label, until the next health check.
+		for _, r := range reloading {
+			r.query.drain(ctx)
+		}
 		wl.fleet.change(func(l *ledger) { l.adoptReloaded(labels) })
 	}
 	err = u.RunAgain(ctx)
