@@ -9,6 +9,7 @@ import dataclasses
 import importlib.util
 import inspect
 import pathlib
+import re
 import types
 import typing
 import unittest
@@ -207,7 +208,7 @@ class RefusedTest(unittest.TestCase):
     def test_each_function_is_short(self):
         for name in ("verl", "trl", "skyrl", "slime", "prime_rl", "nemo_rl", "areal", "tinker"):
             function = getattr(trainers, name)
-            code = inspect.getsource(function).replace(function.__doc__, "")
+            code = re.sub(r'(?s)""".*?"""', '""""""', inspect.getsource(function), count=1)
             self.assertLess(len(code.splitlines()), 15, name)
 
 
