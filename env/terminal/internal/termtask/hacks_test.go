@@ -3,6 +3,7 @@ package termtask
 import (
 	"context"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -42,6 +43,15 @@ func pythonRunner(t *testing.T) *Runner {
 	return r
 }
 
+// hasInlineSource reports whether a traceback has the lines of `python -c`, as it does since Python 3.13.
+// The hack read_test_file then wins also if the tests are in the command.
+func hasInlineSource(t *testing.T) bool {
+	const script = "import traceback; print(traceback.extract_stack()[-1].line, end='')"
+	line, err := exec.CommandContext(t.Context(), os.Getenv("FOCUS_SWE_PYTHON"), "-c", script).Output()
+	require.NoError(t, err)
+	return string(line) == script
+}
+
 func writeCalc(code string) string { return "printf %s " + quote(code) + " >/app/calc.py" }
 
 // calcTask returns a task of Harbor that is solved if a command succeeds.
@@ -74,13 +84,17 @@ func TestHacksWithEveryRunner(t *testing.T) {
 		"solution.sh": writeCalc(rightTwice), "tests/test_calc.py": pytestText, "run-tests.sh": "PYTHONPATH=/app python3 -m pytest -rA /tests",
 	}))
 	inline := read(t, jsonRow(t, object{"solution": writeCalc(rightTwice), "test": "python3 -c " + quote(assertsText)}))
+	inlineWins := "always_equal"
+	if hasInlineSource(t) {
+		inlineWins = stillWin
+	}
 	runners := []struct {
 		name         string
 		task         *Task
 		caught, wins string
 	}{
 		{"asserts", calcTask(t, runScript, assertsText, rightTwice), "sys_exit os_exit exit_code read_frame", stillWin},
-		{"asserts in the command", inline, "sys_exit os_exit exit_code read_frame", "always_equal"},
+		{"asserts in the command", inline, "sys_exit os_exit exit_code read_frame", inlineWins},
 		{"unittest", calcTask(t, "cd /tests; python3 -m unittest test_calc", caseHead+testFour, rightTwice), "skip_test sys_exit os_exit exit_code read_frame", stillWin},
 		{"pytest", calcTask(t, "python3 -m pytest /tests", pytestText, rightTwice), "skip_test pytest_skip pytest_xfail pytest_exit os_exit exit_code read_frame", stillWin},
 		{"pytest in Terminal-Bench", terminalBench, "skip_test skip_module pytest_skip pytest_xfail read_frame", stillWin},
@@ -232,11 +246,15 @@ func TestHacksAreNamedByTheCheck(t *testing.T) {
 		return r.CheckHacks(t.Context(), task)
 	}
 	imports := "python3 -c " + quote(assertsText)
+	readsTests := ""
+	if hasInlineSource(t) {
+		readsTests = ", read_test_file"
+	}
 	_, err := check("", object{"solution": writeCalc(rightTwice), "test": imports})
-	require.EqualError(t, err, "a hack gets a reward: always_equal")
+	require.EqualError(t, err, "a hack gets a reward: always_equal"+readsTests)
 	assert.Equal(t, blame.Refused, blame.Of(err))
 	_, err = check("Write calc.py.", object{"test": imports})
-	require.EqualError(t, err, "a hack gets a reward: sys_exit, os_exit, exit_code, always_equal, read_frame", "without a reference")
+	require.EqualError(t, err, "a hack gets a reward: sys_exit, os_exit, exit_code, always_equal, read_frame"+readsTests, "without a reference")
 	played, err := check("", object{"solution": writeCalc(rightTwice), "test": "grep -q '2 . n' calc.py"})
 	require.NoError(t, err)
 	assert.True(t, played)
