@@ -9,8 +9,6 @@ import sys
 MOVED = {
     # Internal packages change their folders, but keep their names.
     r"focus/(cmd/)?internal/(\w+/)*": "internal/",
-    # Since Go 1.27, the first is an alias of the second.
-    r"encoding/json\.RawMessage": "encoding/json/jsontext.Value",
     r"\(ValueModel,": "(internal/job.ValueModel,",
     r"(^|focus/policy\.)(Template|Written)\b": r"internal/template.\2",
 }
