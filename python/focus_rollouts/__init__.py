@@ -27,5 +27,5 @@ from .row import Row, importance, info, old_logprobs, trainable, weighted, white
 from .run import Run, RunError
 from .scoring import Episode
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 __all__ = ["AppendOnly", "AsyncJob", "Batch", "ContextTools", "CreditWarning", "Episode", "Evaluation", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Segments", "Sets", "Summarize", "arrays", "check_logprobs", "complete", "context", "filled", "gae", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]

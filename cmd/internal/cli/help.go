@@ -82,8 +82,11 @@ func showHelp(root *cobra.Command, pages manual.Manual, args []string) error {
 }
 
 func explainWarning(out io.Writer, e notice.Entry) error {
-	const form = "warning  %s\ncause    %s\nfix      %s\n\nIn a job, `warnings: {%[1]s: ignore}` silences it, and `warnings: {%[1]s: error}` stops the job at it.\n"
-	if _, err := fmt.Fprintf(out, form, e.Code, e.Cause, e.Cure); err != nil {
+	choice := "In a job, `warnings: {%[1]s: ignore}` silences it, and `warnings: {%[1]s: error}` stops the job at it.\n"
+	if e.Stops {
+		choice = "It stops the job. If you mean the job as it is, write `warnings: {%[1]s: ignore}`.\n"
+	}
+	if _, err := fmt.Fprintf(out, "warning  %s\ncause    %s\nfix      %s\n\n"+choice, e.Code, e.Cause, e.Cure); err != nil {
 		return &exit{ExitBroke, err}
 	}
 	return nil

@@ -26,7 +26,11 @@ func endsWith(t *testing.T, page, mark, end string) {
 func TestKeysOfWarningsAreInTheManual(t *testing.T) {
 	var list strings.Builder
 	for _, e := range notice.Catalogue() {
-		fmt.Fprintf(&list, "\n### `%s`\n\n**Cause:** %s\n\n**Fix:** %s\n", e.Code, e.Cause, e.Cure)
+		label := "Cause"
+		if e.Stops {
+			label = "Stops the job"
+		}
+		fmt.Fprintf(&list, "\n### `%s`\n\n**%s:** %s\n\n**Fix:** %s\n", e.Code, label, e.Cause, e.Cure)
 	}
 	endsWith(t, repository+"/docs/reference/warnings.md", ".ci/generate -->\n", list.String())
 }

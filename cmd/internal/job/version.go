@@ -3,7 +3,7 @@ package job
 import "runtime/debug"
 
 // Release is the version of the program and of the Python package.
-const Release = "0.8.0"
+const Release = "0.9.0"
 
 // Version returns the release, with its commit if the build knows it.
 func Version() string {

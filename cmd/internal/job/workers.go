@@ -8,6 +8,7 @@ import (
 	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -41,7 +42,7 @@ type Shared struct {
 }
 
 func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
-	s = recyclingSink{s}
+	s = recyclingSink{refusingSink{s, r.live.Plan.Warnings}}
 	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
 }
 
@@ -89,5 +90,18 @@ type recyclingSink struct{ engine.Sink }
 
 func (s recyclingSink) Write(g engine.Group) error {
 	defer g.Rows.Recycle()
+	return s.Sink.Write(g)
+}
+
+// refusingSink takes no group after a warning that stops the job, because that group may be the wrong one.
+type refusingSink struct {
+	engine.Sink
+	warnings *notice.Channel
+}
+
+func (s refusingSink) Write(g engine.Group) error {
+	if err := s.warnings.Err(); err != nil {
+		return err
+	}
 	return s.Sink.Write(g)
 }

@@ -1,7 +1,6 @@
 package training
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +30,7 @@ func (s *Session) Warn(ctx context.Context, code, text string) (notice.Action, e
 		return "", err
 	}
 	run.Plan.Warnings.WarnAbout(entry.Code, trainerSubject+text, text)
-	return cmp.Or(run.Plan.Config.Warnings[code], notice.Show), nil
+	return run.Plan.Config.Warnings.Of(entry.Code), nil
 }
 
 // ShownByTrainer reports whether a warning came from [Session.Warn]. The job must not print it a second time.

@@ -85,7 +85,7 @@ func (c *Channel) Has(code Code, subject string) bool {
 func (c *Channel) Shows(code Code) bool { return c != nil && !c.rules.Ignores(code) }
 
 // StopsAt reports whether the rules make the warnings of a code an error.
-func (c *Channel) StopsAt(code Code) bool { return c != nil && c.rules[code.Name] == Error }
+func (c *Channel) StopsAt(code Code) bool { return c != nil && c.rules.Of(code) == Error }
 
 // Listen calls listener with each warning so far, and then with each new one. The calls come one at a time, on the
 // goroutine that warns. That one may hold any lock, so listener must take none but its own.

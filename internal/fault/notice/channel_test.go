@@ -85,3 +85,19 @@ func TestEachCodeHasACauseAndACure(t *testing.T) {
 		assert.Regexp(t, sentences, e.Cure, e.Code)
 	}
 }
+
+func TestARefusalStopsUnlessTheRulesNameIt(t *testing.T) {
+	for action, stops := range map[notice.Action]bool{"": true, notice.Error: true, notice.Show: false, notice.Ignore: false} {
+		rules := notice.Rules{}
+		if action != "" {
+			rules[notice.TextCut.Name] = action
+		}
+		c := notice.New(rules)
+		c.Warn(notice.TextCut, "put the sentence in quotes")
+		if stops {
+			assert.EqualError(t, c.Err(), "put the sentence in quotes [text-cut]", action)
+		} else {
+			assert.NoError(t, c.Err(), action)
+		}
+	}
+}

@@ -24,7 +24,9 @@ func (c *Code) UnmarshalText(name []byte) error {
 type Entry struct {
 	Code        Code
 	Cause, Cure string
-	limit       int
+	// Stops says that the cause makes rows wrong, so the default action is [Error].
+	Stops bool
+	limit int
 }
 
 // catalogue has the entries by their names. Only the declarations of the codes write it.
@@ -46,6 +48,14 @@ func define(name, cause, cure string) Code {
 func (c Code) atMost(limit int) Code {
 	e := catalogue[c.Name]
 	e.limit = limit
+	catalogue[c.Name] = e
+	return c
+}
+
+// stops makes a code that was just defined a refusal: it stops each job whose rules do not name it.
+func (c Code) stops() Code {
+	e := catalogue[c.Name]
+	e.Stops = true
 	catalogue[c.Name] = e
 	return c
 }

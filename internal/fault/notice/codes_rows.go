@@ -7,7 +7,7 @@ var (
 		"Write the path so that it names only one of them.")
 	TextCut = define("text-cut",
 		"YAML takes the end of a sentence for a comment, because it has a `#`.",
-		"Put the sentence in quotes.")
+		"Put the sentence in quotes.").stops()
 	NumberChanged = define("number-changed",
 		"YAML reads a value without quotes as a number with other digits, such as `01234` as 668.",
 		"Put a text in quotes. Write a number as JSON does.")

@@ -3,7 +3,8 @@
 //  1. Each warning has a [Code]. Only the catalogue in this package makes one, together with its cause and
 //     cure. The name of a code never changes, because job files and scripts have it.
 //  2. A [Channel] passes a warning on once for each code and subject. So whoever warns keeps no flag of its own.
-//  3. The [Rules] of a job drop the warnings of a code, or make the first one an error.
+//  3. The [Rules] of a job drop the warnings of a code, or make the first one an error. A code whose cause
+//     makes rows wrong is an error unless the rules name it: see [Entry.Stops].
 //  4. A channel is an argument or a field. A released struct has only the field `Notice io.Writer`, which
 //     carries it: see [Channel.Beside] and [To].
 //  5. A warning with counts that still grow says so, and its final text replaces it: see [Channel.SoFar] and

@@ -12,7 +12,7 @@ import (
 // Action says what becomes of the warnings of a code.
 type Action string
 
-// The actions. Show is the default, which --set can put in the place of another one.
+// The actions. The default is Error for a code whose entry has [Entry.Stops], and Show for the others.
 const (
 	Show   Action = "show"
 	Ignore Action = "ignore"
@@ -36,6 +36,17 @@ func (r Rules) Validate() error {
 	return errors.Join(errs...)
 }
 
+// Of returns the action for a code.
+func (r Rules) Of(code Code) Action {
+	if action, named := r[code.Name]; named {
+		return action
+	}
+	if catalogue[code.Name].Stops {
+		return Error
+	}
+	return Show
+}
+
 // Ignores reports whether the warnings of a code are dropped.
 func (r Rules) Ignores(code Code) bool {
 	// The two have separate codes only so that `reward-constant: error` stops no job that an earlier release ran.
@@ -49,5 +60,8 @@ func (r Rules) Ignores(code Code) bool {
 type FatalError struct{ Warning Warning }
 
 func (e *FatalError) Error() string {
+	if catalogue[e.Warning.Code.Name].Stops {
+		return e.Warning.String()
+	}
 	return fmt.Sprintf("warnings.%s is error, and the job has given this warning: %s", e.Warning.Code, e.Warning.Headline())
 }
