@@ -33,7 +33,7 @@ type Job struct {
 		Strategy() search.Strategy
 	}
 	// Credit computes the advantages. Options that are all zero mean [credit.DefaultOptions].
-	// Default: the estimator that Search names, or GRPO.
+	// Default: the estimator that Search names, or RLOO.
 	Credit credit.Estimator
 	// Rewards score the rollouts, and their values are added up. They replace the rewards of the environment, unless
 	// [reward.Env] is one of them. [reward.Func] makes one of a function. The caller closes them.

@@ -80,7 +80,7 @@ func (j Job) check(written []byte) error {
 	refuse(a.EnvIgnoresSegments, "Agent.EnvIgnoresSegments: a run knows this only of the built-in environments; leave it out")
 	refuse(!isZero(a.Legacy), "Agent.Legacy: the run sets it when it resumes; leave it out")
 	refuse(a.Env != nil && gjson.GetBytes(written, "mix").Exists(), "Agent.Env: each source of a mixture opens its own environment; add yours with RegisterEnv and use a job file")
-	refuse(j.Credit.Method == nil && !isZero(j.Credit.Options), "Credit.Method: is missing; for GRPO, use credit.Chain{Base: credit.BaseGRPO}")
+	refuse(j.Credit.Method == nil && !isZero(j.Credit.Options), "Credit.Method: is missing; for groups, use credit.Chain{Base: credit.BaseRLOO}")
 	refuse(len(j.Rewards) > 0 && gjson.GetBytes(written, "mix").Exists(), "Rewards: each source of a mixture has its own rewards; add yours with Register and name them in Keys")
 	for i, r := range j.Rewards {
 		refuse(r.Name == "" || r.Score == nil, fmt.Sprintf("Rewards[%d]: needs Name and Score; reward.Func makes a reward of a function", i))

@@ -15,7 +15,7 @@ type Strategy struct {
 	// Name is the kind in a job file.
 	Name   string
 	Passes []Pass
-	// Credit is the kind of estimator for jobs that name none. Default grpo.
+	// Credit is the kind of estimator for jobs that name none. Default rloo.
 	Credit string
 	// Budget limits all passes of a tree together. Zero means no limit.
 	Budget Cost

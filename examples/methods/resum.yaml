@@ -11,3 +11,4 @@ context:
   # args: {model: summariser}
   # models: {summariser: {url: "http://127.0.0.1:8001/v1"}}
 search: {kind: group, size: 8}
+credit: grpo # as in the paper

@@ -17,7 +17,7 @@ context:
   no_step: true
 agent: {max_steps: 6, max_tokens: 1024, stop: ["</search>", "</answer>"]}
 search: {kind: group, size: 8}
-credit: rloo # under the default, grpo, the small cost of a search can outweigh a right answer
+credit: rloo # under grpo, which a trainer's plug-in would take, the small cost of a search can outweigh a right answer
 policy:
   kind: server
   url: http://127.0.0.1:8000

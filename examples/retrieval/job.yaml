@@ -10,5 +10,5 @@ context:
   no_step: true # notes use none of the 6 turns
 agent: {max_steps: 6, stop: ["</search>", "</answer>"]}
 search: {kind: group, size: 8}
-credit: rloo # under the default, grpo, the small cost of a search can outweigh a right answer
+credit: rloo # under grpo, which a trainer's plug-in would take, the small cost of a search can outweigh a right answer
 policy: {kind: scripted, path: replies.yaml}

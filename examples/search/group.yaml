@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../job.schema.json
-# GRPO: independent rollouts of each task.
+# Independent rollouts of each task, compared by RLOO. For GRPO, add `credit: grpo`.
 name: group
 seed: 1
 tasks: {count: 32}

@@ -9,4 +9,3 @@ env: {kind: notes, min_hops: 2, facts: 6, split: train} # the embedded model sol
 context: {kind: summarize, trigger: {kind: turns, every: 2}, max_folds: 1, max_reply_tokens: 32}
 agent: {max_steps: 8, max_tokens: 32}
 search: {kind: group, size: 4}
-credit: rloo # unbiased, also if your reward has more than two values

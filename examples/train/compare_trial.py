@@ -58,6 +58,8 @@ def trial(program: str, part: str, setting: dict[str, Any], seed: int) -> list[t
         args = argparse.Namespace(**setting, model=EMBEDDED, out=out)
         (out / "tasks.jsonl").write_text("\n".join(map(json.dumps, training)))
         keys = {"seed": seed, "tasks": {"path": out / "tasks.jsonl", "shuffle": True, "epochs": 1000}}
+        if "search" in setting["job"]:  # a tree brings its own estimator, in place of the job's grpo
+            keys["credit"] = {}
         with (
             Job(JOB, out=out / "run", set=keys | setting["job"], program=program) as job,
             Job(JOB, out=out / "test", set=keys, program=program) as test,

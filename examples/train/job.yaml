@@ -6,4 +6,5 @@ tasks: {count: 64}
 env: {kind: countdown, min_numbers: 2, max_numbers: 2, split: train}
 policy: {kind: tinylm}
 search: {kind: group, size: 8}
+credit: grpo # the stored results were measured with it; remove this line for a tree
 agent: {max_tokens: 32}

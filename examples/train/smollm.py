@@ -35,6 +35,7 @@ tasks: {{path: {json.dumps(str(tasks.resolve()))}}}
 reward: exact
 policy: {{kind: local}}
 search: {{kind: group, size: 8}}
+credit: grpo # the stored results were measured with it
 agent: {{max_tokens: 3}}
 """)
     return path

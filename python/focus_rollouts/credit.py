@@ -9,6 +9,9 @@ from ._protocol._warnings import warn
 from ._rows._agents import refuse_agent_scores
 from .row import Method, Row
 
+# The default of focus and that of the trainers leave the baseline to the trainer's switch. A critic needs only rewards.
+_LEFT_TO_THE_TRAINER = ("chain.rloo", "chain.grpo", "critic")
+
 
 class CreditWarning(UserWarning):
     """The trainer gets another gradient than the job asked for, unless it has the same setting itself."""
@@ -106,7 +109,7 @@ def _lost(row: Row) -> str:
     if "method" not in row:
         return ""
     run, lost = row["method"], []
-    if run["estimator"] not in ("chain.grpo", "critic"):  # a critic needs nothing but the reward
+    if run["estimator"] not in _LEFT_TO_THE_TRAINER:
         lost.append(f"the advantage estimator {run['estimator'].removeprefix('chain.')}")
     if run["overlong"] == "soft":
         lost.append("credit.overlong: soft")

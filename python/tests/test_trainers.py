@@ -191,7 +191,7 @@ class RefusedTest(unittest.TestCase):
                     trainers.slime(row)
 
     def test_credit_that_is_not_in_the_reward(self):
-        for says, setting in (("overlong: soft", runs.SOFT), ("the advantage estimator rloo", "credit=rloo")):
+        for says, setting in (("overlong: soft", runs.SOFT), ("the advantage estimator drgrpo", "credit=drgrpo")):
             with self.subTest(says), self.assertWarnsRegex(CreditWarning, says):
                 trainers.verl(rows(runs.flaky(setting))[0])
         with warnings.catch_warnings(action="error", category=CreditWarning):

@@ -98,7 +98,7 @@ type row struct {
 // Validate reports every option and parameter out of range.
 func (e Estimator) Validate() error {
 	if e.Method == nil {
-		return errors.New("the Method is missing; for GRPO, use credit.Chain{Base: credit.BaseGRPO}")
+		return errors.New("the Method is missing; for groups, use credit.Chain{Base: credit.BaseRLOO}")
 	}
 	return errors.Join(e.Options.Validate(), e.Method.Validate())
 }

@@ -127,7 +127,7 @@ func (o evalOptions) plan(r *job.Registry, file, model string) (*evaluation, err
 // the success that is measured, or cost time for nothing.
 func (j *evalJob) removeTraining(plan *job.Plan) {
 	c := plan.Config
-	j.add("credit=grpo")
+	j.add("credit=rloo")
 	if slices.ContainsFunc(plan.Sources(), func(s *job.Plan) bool { return s.Config.Tasks.Start.On() }) {
 		j.add("tasks.start.root=true")
 	}

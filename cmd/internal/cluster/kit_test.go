@@ -77,8 +77,8 @@ func registryWith(newPolicy func() policy.Policy) *job.Registry {
 	})
 	config.Register(&r.Managers, "append_only", "", func(job.Deps, none) (contexts.Manager, error) { return contexts.AppendOnly{}, nil })
 	config.Register(&r.Strategies, "group", "", func(job.Deps, none) (search.Strategy, error) { return search.Group{Size: 2}.Strategy(), nil })
-	config.Register(&r.Estimators, "grpo", "", func(job.Deps, none) (job.Estimator, error) {
-		return job.EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: credit.DefaultOptions()}, nil), nil
+	config.Register(&r.Estimators, "rloo", "", func(job.Deps, none) (job.Estimator, error) {
+		return job.EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseRLOO}, Options: credit.DefaultOptions()}, nil), nil
 	})
 	return r
 }

@@ -54,8 +54,7 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 	return []error{errSearch, errCredit, errValue}
 }
 
-// withTDForLots gives each tree with a lot to td, which accepts all of them. The other trees keep their advantages, so
-// that an evaluation of an earlier release can be resumed.
+// withTDForLots gives each tree with a lot to td, which accepts all of them.
 func withTDForLots(estimate func(credit.Tree) (*credit.Credit, error)) func(credit.Tree) (*credit.Credit, error) {
 	td := credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}
 	return func(t credit.Tree) (*credit.Credit, error) {

@@ -268,7 +268,7 @@ func TestSessionsAreClosedHoweverTheRunEnds(t *testing.T) {
 func TestSessionsAreClosedWhenRowsAreRefused(t *testing.T) {
 	e := &envtest.Forked{}
 	r := withEnv(noting, e)
-	config.Register(&r.Estimators, "grpo", "", func(Deps, none) (Estimator, error) { return Estimator{Estimate: nonsense}, nil })
+	config.Register(&r.Estimators, "rloo", "", func(Deps, none) (Estimator, error) { return Estimator{Estimate: nonsense}, nil })
 	l := opened(t, r, treeJob(t), "run.concurrency=2")
 	_, err := l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
 	require.Error(t, err)

@@ -53,7 +53,7 @@ type Config struct {
 	// they branch. Default group.
 	Search config.Section `yaml:"search"`
 	// Credit is the advantage estimator, which computes advantages from rewards. Default: the one that was published
-	// with the search strategy, or grpo.
+	// with the search strategy, or rloo.
 	Credit config.Section `yaml:"credit"`
 	// Value is the value model. It estimates the expected reward at a node.
 	// Default: none.

@@ -117,7 +117,7 @@ func listen(t *testing.T, s search.Strategy, e Estimator, script scripted.Script
 	h := &heard{of: map[string]*credit.Credit{}, saw: map[string]credit.Tree{}}
 	r := registry(script)
 	config.Register(&r.Strategies, "group", "", func(Deps, groupConfig) (search.Strategy, error) { return s, nil })
-	config.Register(&r.Estimators, "grpo", "", func(Deps, none) (Estimator, error) { return h.wrap(e), nil })
+	config.Register(&r.Estimators, "rloo", "", func(Deps, none) (Estimator, error) { return h.wrap(e), nil })
 	p, err := Parse(r, "job.yaml", []byte(job), append([]string{"tasks.count=5", "env={kind: calculator, max_number: 2, max_value: 8, min_ops: 2, max_ops: 3}"}, set...))
 	require.NoError(t, err)
 	l, err := p.Open(t.Context())

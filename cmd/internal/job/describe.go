@@ -29,6 +29,7 @@ type Description struct {
 }
 
 type creditFacts struct {
+	IsDefault              bool `json:"is_default"`
 	PerRollout             bool `json:"per_rollout"`
 	TakesBase              bool `json:"takes_base"`
 	InPython               bool `json:"in_python"`
@@ -78,7 +79,7 @@ func Describe(r *Registry, file string, set []string) (Description, error) {
 		BeginsWithGroup: strategy.BeginsWithGroup,
 		PolicyIsService: KindOf(&r.Policies, p.Config.Policy).Service,
 		ValueInPython:   KindOf(&r.Values, p.Config.Value).InPython,
-		Credit:          r.creditFacts(p.Config.Credit.Or("credit", p.pairedCredit())),
+		Credit:          p.creditFacts(),
 	}
 	for _, s := range p.Sources() {
 		d.Sources = append(d.Sources, s.sourceFacts())
@@ -128,8 +129,11 @@ func keepFloats(value any) any {
 	return value
 }
 
-func (r *Registry) creditFacts(s config.Section) creditFacts {
+func (p *Plan) creditFacts() creditFacts {
+	isDefault := p.chooseCredit()
+	r, s := p.registry, p.Config.Credit
 	return creditFacts{
+		IsDefault:              isDefault,
 		PerRollout:             KindOf(&r.Estimators, s).PerRollout,
 		TakesBase:              r.Estimators.Key(s, "base") == reflect.TypeFor[credit.Base](),
 		InPython:               r.anyTerm(s, func(k Kind) bool { return k.InPython }),

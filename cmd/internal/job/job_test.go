@@ -49,8 +49,8 @@ func registry(script scripted.Script) *Registry {
 	config.Register(&r.Strategies, "group", "", func(_ Deps, c groupConfig) (search.Strategy, error) {
 		return search.Group{Size: c.Size}.Strategy(), search.Group{Size: c.Size}.Validate()
 	})
-	config.Register(&r.Estimators, "grpo", "", func(Deps, none) (Estimator, error) {
-		return EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: credit.DefaultOptions()}, nil), nil
+	config.Register(&r.Estimators, "rloo", "", func(Deps, none) (Estimator, error) {
+		return EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseRLOO}, Options: credit.DefaultOptions()}, nil), nil
 	})
 	return r
 }
@@ -200,7 +200,7 @@ func TestGivesUpWhenNothingWorks(t *testing.T) {
 // nonsense returns invalid advantages.
 func nonsense(f credit.Tree) (*credit.Credit, error) {
 	nan := math.NaN()
-	c, err := credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: credit.DefaultOptions()}.Estimate(f)
+	c, err := credit.Estimator{Method: credit.Chain{Base: credit.BaseRLOO}, Options: credit.DefaultOptions()}.Estimate(f)
 	for i := range c.Nodes {
 		c.Nodes[i].Advantage = &nan
 	}
@@ -211,8 +211,8 @@ func nonsense(f credit.Tree) (*credit.Credit, error) {
 func TestGroupsBeforeARefusedOneAreSaved(t *testing.T) {
 	r := registry(guess)
 	var groups atomic.Int64
-	config.Register(&r.Estimators, "grpo", "", func(Deps, none) (Estimator, error) {
-		good := EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: credit.DefaultOptions()}, nil)
+	config.Register(&r.Estimators, "rloo", "", func(Deps, none) (Estimator, error) {
+		good := EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseRLOO}, Options: credit.DefaultOptions()}, nil)
 		return Estimator{Estimate: func(f credit.Tree) (*credit.Credit, error) {
 			if groups.Add(1) > 20 {
 				return nonsense(f)
@@ -232,7 +232,7 @@ func TestGroupsBeforeARefusedOneAreSaved(t *testing.T) {
 // If no row can be written, the job ends with the first error.
 func TestRowsThatAreRefusedEndTheJob(t *testing.T) {
 	r := registry(guess)
-	config.Register(&r.Estimators, "grpo", "", func(Deps, none) (Estimator, error) { return Estimator{Estimate: nonsense}, nil })
+	config.Register(&r.Estimators, "rloo", "", func(Deps, none) (Estimator, error) { return Estimator{Estimate: nonsense}, nil })
 	p, err := Parse(r, "job.yaml", []byte(job), []string{"tasks.count=400"})
 	require.NoError(t, err)
 	l, err := p.Open(t.Context())

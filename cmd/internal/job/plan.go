@@ -166,7 +166,9 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	p.setsGiveUp = p.Config.Run.GiveUpAfter != 0
 	p.fill()
 	p.limitProcesses()
-	p.Config.Credit = p.Config.Credit.Or("credit", p.pairedCredit())
+	if isDefault := p.chooseCredit(); isDefault {
+		p.warnOfUnusedDeviation()
+	}
 	errs := []error{checkMix(p.Config.Mix), p.Config.Warnings.Validate()}
 	for _, s := range p.Sources() {
 		errs = append(errs, s.withSourceName(errors.Join(s.Config.Validate(), s.checkStart())), s.withSourceName(s.checkProgram()), s.checkSections())
@@ -181,16 +183,6 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	p.JSON, p.secrets = secret.Redact(p.JSON)
 	p.written = p.JSON
 	return p, nil
-}
-
-// pairedCredit returns the name of the advantage estimator that was published with the job's search strategy, or grpo.
-// It ignores errors in the strategy, which [Plan.checkSections] reports.
-func (p *Plan) pairedCredit() string {
-	s, err := p.registry.Strategies.Build(Deps{Seed: p.Config.Seed}, p.Config.Search)
-	if err != nil || !p.registry.Estimators.Has(s.Credit) {
-		return "grpo"
-	}
-	return s.Credit
 }
 
 // SolvedAbove returns the reward above which a rollout of the job is a success.

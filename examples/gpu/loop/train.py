@@ -1,4 +1,4 @@
-"""On-policy GRPO on one GPU, which the trainer and vLLM use in turns. run.sh starts the server and this file."""
+"""On-policy RLOO on one GPU, which the trainer and vLLM use in turns. run.sh starts the server and this file."""
 
 import argparse
 import contextlib

@@ -6,4 +6,5 @@ env: {kind: python, path: game.py, name: Game, branching: copy}
 reward: {kind: python, path: game.py, name: score, convention: verifiers}
 python: {workers: 1, limit: 10m}
 policy: {kind: tinylm}
+credit: grpo # the stored results were measured with it, unless an arm names another
 agent: {max_steps: 32, max_tokens: 1, max_parse_failures: -1}

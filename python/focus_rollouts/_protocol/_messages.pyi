@@ -22,6 +22,7 @@ class Bound(TypedDict):
 
 # cmd/internal/job.creditFacts, which Go writes.
 class CreditFacts(TypedDict):
+    is_default: bool
     per_rollout: bool
     takes_base: bool
     in_python: bool

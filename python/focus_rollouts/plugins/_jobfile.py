@@ -82,7 +82,8 @@ class JobFile:
         # A job is split if a training sequence can hold only a part of a rollout, as with trees and folds.
         self.split = self.tree or self._any_source("splits")
         self.compacts = self._any_source("compacts")
-        self._credit: dict[str, Any] = {}
+        # Each trainer divides by the standard deviation, unless `follow_unscaled` or `follow_critic` says otherwise.
+        self._credit: dict[str, Any] = {"credit.kind": "grpo"} if self._facts["credit"]["is_default"] else {}
         self.has_workers = False
         # The trainer's settings that the plug-in does not know, and lets pass because they have their defaults.
         self.unknown_defaults: list[str] = []

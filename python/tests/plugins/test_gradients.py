@@ -29,6 +29,7 @@ def command(*flags):
                 "--set=context={kind: segments, tokens: 2}",
                 "--set=sampling.temperature=1.2",
                 "--set=tasks.max_rest=8",
+                "--set=credit={}",
                 *flags,
             ]
         )

@@ -89,11 +89,11 @@ func TestGRPOWarnsOfASmallPenalty(t *testing.T) {
 		penalty float64
 		warns   bool
 	}{
-		"the default":                  {"", 0.01, true},
+		"grpo":                         {grpo, 0.01, true},
 		"broadcast":                    {"credit: broadcast", 0.01, true},
-		"rloo":                         {rloo, 0.01, false},
-		"no penalty":                   {"", 0, false},
-		"a rounding error":             {"", 1e-15, false},
+		"the default":                  {"", 0.01, false},
+		"no penalty":                   {grpo, 0, false},
+		"a rounding error":             {grpo, 1e-15, false},
 		"eps outweighs the difference": {"credit: {kind: grpo, eps: 0.1}", 0.01, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -105,6 +105,9 @@ func TestGRPOWarnsOfASmallPenalty(t *testing.T) {
 			assert.Equal(t, c.warns, got.warns(notice.PenaltyMagnified), warnings)
 			if c.warns {
 				assert.Negative(t, got.rows["check"]*got.truth["check"], "the warning is true")
+			}
+			if c.keys == "" {
+				assert.Positive(t, got.rows["check"]*got.truth["check"], "the better move becomes more likely")
 			}
 		})
 	}

@@ -62,7 +62,10 @@ func pairs(roots, steps int) setting {
 // twoLevels forks two rollouts after their second turn. The tree is uneven if one has ended by then.
 func twoLevels() setting { return searching(4, "{kind: spo-tree, widths: [2, 2], segment: 2}") }
 
-const rloo = "credit: rloo"
+const (
+	rloo = "credit: rloo"
+	grpo = "credit: grpo"
+)
 
 func methods(t *testing.T) []method {
 	return slices.Concat(builtInSearches(), options(), mishaps(t), pythonSearches(t))
@@ -72,9 +75,9 @@ func builtInSearches() []method {
 	rewind := searching(2, "{kind: rewind, size: 2, branches: 2}")
 	allGames := append(commonGames(), goodDetour(), badDetour(), longDetour(), shortcut(), withTools(rareMove()))
 	return []method{
-		{name: "`group` with `rloo`", trials: group(3).with(rloo).on(commonGames()...)},
-		{name: "`group`, two reward values", trials: group(3).on(winOrLose()...)},
-		{name: "`group`, more reward values", trials: group(4).on(lottery(0.17)), silent: true},
+		{name: "`group`", trials: group(3).on(commonGames()...)},
+		{name: "`group` with `grpo`, two reward values", trials: group(3).with(grpo).on(winOrLose()...)},
+		{name: "`group` with `grpo`, more reward values", trials: group(4).with(grpo).on(lottery(0.17)), silent: true},
 		{name: "`pairs`", trials: slices.Concat(
 			pairs(2, 2).on(allGames...),
 			pairs(2, 1).on(earlyEnd(), folds()),
@@ -90,8 +93,7 @@ func builtInSearches() []method {
 			searching(2, "{kind: vineppo, chains: 2, probes: 1, steps: 1}").on(commonGames()...),
 			searching(2, "{kind: vineppo, chains: 2, probes: 1}").on(earlyEnd()),
 		)},
-		{name: "`rewind`, two reward values", trials: rewind.on(winOrLose()...)},
-		{name: "`rewind`, more reward values", trials: rewind.on(lottery(0.17)), silent: true},
+		{name: "`rewind`", trials: rewind.on(append(winOrLose(), lottery(0.17))...)},
 		{name: "`tree-grpo`", trials: slices.Concat(
 			searching(6, "tree-grpo").sampled(400, lottery(0.17)),
 			// td divides by no deviation, so here the places of the forks alone reverse the sign.

@@ -50,7 +50,10 @@ func TestEveryStrategyHasAnExample(t *testing.T) {
 		s, err := cmd.Builtin().Strategies.Build(job.Deps{}, plan.Config.Search)
 		require.NoError(t, err)
 		require.Equal(t, kind, s.Name)
-		want := cmp.Or(s.Credit, "grpo")
+		want := cmp.Or(s.Credit, "rloo")
+		if kind == "arpo" {
+			want = "grpo" // the example follows the paper
+		}
 		require.True(t, cmd.Builtin().Estimators.Has(want))
 		require.Equal(t, want, plan.Config.Credit.Kind, "the example takes what goes with its strategy")
 	}

@@ -31,7 +31,7 @@ PLANNED = {"pairs": 4, "tree_grpo": 6, "treepo": 4, "arpo": 4, "beam": 2, "puct"
 
 
 def method_of(job: Job) -> str:
-    return job.credit.get("kind") or DEFAULT_METHODS.get(job.features["search"], "grpo")
+    return job.credit.get("kind") or DEFAULT_METHODS.get(job.features["search"], "rloo")
 
 
 def planned(job: Job) -> int | None:
@@ -152,6 +152,9 @@ class Group:
         match method_of(self.job):
             case "python":
                 return reward - fmean(self.rewards_below[self.root]) + mark_of(rollout, turn)
+            case "rloo":
+                rewards = self.rewards_below[self.root]
+                return reward - (sum(rewards) - reward) / (len(rewards) - 1) if len(rewards) > 1 else 0
             case "critic":
                 return reward
             case "pairs":

@@ -173,9 +173,8 @@ class AgentsTest(unittest.TestCase):
         self.focus("run", path, "--out", "run", "--resume")
         self.assertEqual(plays.read_text(), "....")
         found = sorted((row["agent"], row["reward"], round(row["advantages"][-1], 2)) for row in Run("run").rows())
-        low, high = round(-2 / 3**0.5, 2), round(1 / 3**0.5, 2)  # of a, b, b with a < b
         self.assertEqual(
-            found, [("judge", 24, -high)] * 2 + [("judge", 28, -low), ("solver", 6, low)] + [("solver", 14, high)] * 2
+            found, [("judge", 24, -2)] * 2 + [("judge", 28, 4), ("solver", 6, -8)] + [("solver", 14, 4)] * 2
         )
 
     def test_a_rollout_from_outside_scores_its_agents(self):

@@ -13,7 +13,7 @@ import (
 
 // registerSearch adds the search strategies that come with focus.
 func registerSearch(r *job.Registry) {
-	job.RegisterDefaults(&r.Strategies, job.Kind{Name: "group", Doc: "independent rollouts of each task (GRPO)", BeginsWithGroup: true, OnlyGroup: true},
+	job.RegisterDefaults(&r.Strategies, job.Kind{Name: "group", Doc: "independent rollouts of each task (RLOO, GRPO)", BeginsWithGroup: true, OnlyGroup: true},
 		treeConfig[search.Group]{Own: search.Group{Size: 8}}, func(_ job.Deps, c treeConfig[search.Group]) (search.Strategy, error) {
 			return c.On(c.on(c.Own.Strategy()))
 		})

@@ -36,8 +36,8 @@ func registryOf(servers server.Config) *job.Registry {
 		return contexts.NewSummarize(contexts.SummarizeConfig{MaxPromptTokens: foldAbove, InPlace: true})
 	})
 	config.Register(&r.Strategies, "group", "", func(job.Deps, none) (search.Strategy, error) { return search.Group{Size: groupSize}.Strategy(), nil })
-	config.Register(&r.Estimators, "grpo", "", func(job.Deps, none) (job.Estimator, error) {
-		return job.EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: credit.DefaultOptions()}, nil), nil
+	config.Register(&r.Estimators, "rloo", "", func(job.Deps, none) (job.Estimator, error) {
+		return job.EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseRLOO}, Options: credit.DefaultOptions()}, nil), nil
 	})
 	return r
 }
