@@ -54,7 +54,7 @@ func (a appended) applyTo(ids rollout.Tokens) rollout.Tokens {
 // version of that reply.
 func (st *step) keepAppended(shown []rollout.TokenID) {
 	s, last := st.state, st.reply.last
-	if ids := st.appendedIn(shown); len(ids) > 0 && !st.agent.cfg.Legacy.AppendedIsNoReply {
+	if ids := st.appendedIn(shown); len(ids) > 0 {
 		*s = branchdata.With(s, appendedAfter(s, last).with(0, ids))
 	}
 }

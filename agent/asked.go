@@ -31,7 +31,7 @@ func (st *step) askedByTools(t *rollout.Turn) *contexts.Asked {
 
 // newAsked returns an empty record for the questions of a manager, which share what a budget has left.
 func (st *step) newAsked(b *budget) *contexts.Asked {
-	asked := &contexts.Asked{EnvIsClosed: st.isEnvClosed() || ended(st.state), Legacy: st.agent.cfg.Legacy.UnrecordedQuestions}
+	asked := &contexts.Asked{EnvIsClosed: st.isEnvClosed() || ended(st.state)}
 	if b.tokens.limit > 0 {
 		asked.Tokens = max(0, b.tokens.left()-b.reserve())
 	}
@@ -63,7 +63,7 @@ func withOthers(asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn
 // the turns of its other questions, each once. Each sampled reply can have changed the reward, so none is left out.
 func (st *step) turnsOfFold(asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn {
 	returned = withOthers(asked, returned)
-	if asked.Legacy && !asked.HasActed || slices.Equal(asked.Turns, returned) {
+	if slices.Equal(asked.Turns, returned) {
 		return returned
 	}
 	recorded := slices.Clone(asked.Turns)

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/resume/legacy"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -81,24 +80,20 @@ func TestEachTurnOfAskJoinsTheRolloutOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		returned func(a, b *rollout.Turn) turns
 		err      error
-		legacy   bool
 		want     string
 		steps    int
 	}{
-		"none is returned":        {want: "a b", steps: 3},
-		"both":                    {returned: func(a, b *rollout.Turn) turns { return turns{a, b} }, want: "a b", steps: 3},
-		"in another order":        {returned: func(a, b *rollout.Turn) turns { return turns{b, a} }, want: "b a", steps: 3},
-		"one twice":               {returned: func(a, b *rollout.Turn) turns { return turns{a, a, b} }, want: "a b", steps: 3},
-		"a marked copy of one":    {returned: func(a, _ *rollout.Turn) turns { return turns{marked(a)} }, want: "a! b", steps: 3},
-		"a copy without a fold":   {returned: func(_, b *rollout.Turn) turns { return turns{withoutFold(b)} }, want: "a b", steps: 3},
-		"declined":                {err: contexts.ErrDeclined, want: "a b", steps: 2},
-		"unusable notes":          {err: &contexts.IncompleteError{}, want: "a b", steps: 2},
-		"an earlier run":          {returned: func(_, b *rollout.Turn) turns { return turns{b} }, legacy: true, want: "b", steps: 3},
-		"an earlier run declines": {err: contexts.ErrDeclined, legacy: true, steps: 2},
+		"none is returned":      {want: "a b", steps: 3},
+		"both":                  {returned: func(a, b *rollout.Turn) turns { return turns{a, b} }, want: "a b", steps: 3},
+		"in another order":      {returned: func(a, b *rollout.Turn) turns { return turns{b, a} }, want: "b a", steps: 3},
+		"one twice":             {returned: func(a, b *rollout.Turn) turns { return turns{a, a, b} }, want: "a b", steps: 3},
+		"a marked copy of one":  {returned: func(a, _ *rollout.Turn) turns { return turns{marked(a)} }, want: "a! b", steps: 3},
+		"a copy without a fold": {returned: func(_, b *rollout.Turn) turns { return turns{withoutFold(b)} }, want: "a b", steps: 3},
+		"declined":              {err: contexts.ErrDeclined, want: "a b", steps: 2},
+		"unusable notes":        {err: &contexts.IncompleteError{}, want: "a b", steps: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cfg := Config{Legacy: legacy.Behaviors{UnrecordedQuestions: c.legacy}}
-			s := playOnce(t, cfg, func(ctx context.Context, in *contexts.Compaction) (contexts.Result, error) {
+			s := playOnce(t, Config{}, func(ctx context.Context, in *contexts.Compaction) (contexts.Result, error) {
 				a, err := in.Ask(ctx, nil, say("a"))
 				require.NoError(t, err)
 				b, err := in.Ask(ctx, nil, say("b"))
@@ -123,26 +118,23 @@ func releasedSeed(s rollout.State, place string) int64 {
 }
 
 func TestOnlyACallWhoseSeedIsTakenGetsAnother(t *testing.T) {
-	for _, isLegacy := range []bool{false, true} {
-		cfg := Config{Legacy: legacy.Behaviors{UnrecordedQuestions: isLegacy}}
-		s := playOnce(t, cfg, func(ctx context.Context, c *contexts.Compaction) (res contexts.Result, err error) {
-			_, err = c.Ask(ctx, nil, say(strings.Repeat("x", scripted.DefaultWindow)))
-			require.Error(t, err, "a call without a reply takes no seed")
-			first, _ := c.Ask(ctx, nil, say("a"))
-			res.Turns, _ = c.Ask(ctx, first, say("b"))
-			for _, text := range []string{"a", "a", "c"} {
-				turns, _ := c.Ask(ctx, nil, say(text))
-				res.Turns = append(res.Turns, turns...)
-			}
-			res.Unchanged = true
-			return res, nil
-		})
-		_, seeds := askedIn(s)
-		require.Len(t, seeds, 5)
-		assert.Equal(t, []int64{releasedSeed(s, "0"), releasedSeed(s, "1")}, seeds[:2])
-		slices.Sort(seeds)
-		assert.Len(t, slices.Compact(seeds), map[bool]int{false: 5, true: 2}[isLegacy])
-	}
+	s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (res contexts.Result, err error) {
+		_, err = c.Ask(ctx, nil, say(strings.Repeat("x", scripted.DefaultWindow)))
+		require.Error(t, err, "a call without a reply takes no seed")
+		first, _ := c.Ask(ctx, nil, say("a"))
+		res.Turns, _ = c.Ask(ctx, first, say("b"))
+		for _, text := range []string{"a", "a", "c"} {
+			turns, _ := c.Ask(ctx, nil, say(text))
+			res.Turns = append(res.Turns, turns...)
+		}
+		res.Unchanged = true
+		return res, nil
+	})
+	_, seeds := askedIn(s)
+	require.Len(t, seeds, 5)
+	assert.Equal(t, []int64{releasedSeed(s, "0"), releasedSeed(s, "1")}, seeds[:2])
+	slices.Sort(seeds)
+	assert.Len(t, slices.Compact(seeds), 5)
 }
 
 func TestTheOrderOfGoroutinesChangesNoSeedAndNoRow(t *testing.T) {

@@ -30,9 +30,6 @@ type budget struct {
 	// from the [Config].
 	maxTokens   int
 	finalAnswer bool
-	// unreserved lets the notes of a fold use all tokens that are left, and keeps none for the next reply. Only a
-	// resumed run of an earlier release sets it.
-	unreserved bool
 }
 
 // budgetAfter returns the budget of a rollout that has already sampled spent ids. It counts no steps and no prompt.
@@ -44,7 +41,6 @@ func (c *Config) budgetAfter(spent int) budget {
 		response:    allowance{limit: c.MaxResponseTokens},
 		maxTokens:   c.MaxTokens,
 		finalAnswer: *c.FinalAnswer,
-		unreserved:  c.Legacy.NoReserveForReply,
 	}
 }
 
@@ -121,7 +117,7 @@ func (b *budget) isTight(a allowance) bool { return a.left() < b.tokensForReply(
 // reserve returns how many of the rollout's tokens a fold must leave for the reply after it. If few are left, the
 // notes and the reply share them.
 func (b *budget) reserve() int {
-	if b.tokens.limit <= 0 || b.unreserved {
+	if b.tokens.limit <= 0 {
 		return 0
 	}
 	return max(1, min(b.tokensForReply(b.tokens), b.tokens.left()/2))

@@ -217,9 +217,6 @@ func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compacti
 		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.tokensForReply(st.window), MaxSequence: st.window.limit,
 		Asked: asked, Instructions: st.instructions,
 	}
-	if a.cfg.Legacy.NotesRequestCutEvenly {
-		c.Rollout = branchdata.With(&c.Rollout, a.cfg.Legacy)
-	}
 	if last := lastInRow(s); last != nil && st.response.limit > 0 {
 		limit := sequencePrompt(last.Context, s.Backward(), a.cfg.tag).Len() + st.response.limit
 		c.MaxSequence = min(limit, cmp.Or(st.window.limit, limit))

@@ -14,7 +14,6 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/config/unmade"
-	"focus/internal/resume/legacy"
 	"focus/internal/resume/replies"
 	"focus/parser"
 	"focus/policy"
@@ -128,8 +127,6 @@ type Config struct {
 	// EnvIgnoresSegments says that the environment does nothing with a part of a reply, so a game gets only whole
 	// replies. Default: a game gets each segment.
 	EnvIgnoresSegments bool
-	// Legacy is set by a job that resumes a run of an earlier release. Leave it at zero.
-	Legacy legacy.Behaviors
 
 	tag rollout.Tag
 	// scorer returns the logprobs at temperature 1 without truncation, for

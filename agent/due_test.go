@@ -168,7 +168,6 @@ func TestNotesLeaveRoomForAReply(t *testing.T) {
 	require.NoError(t, err)
 	for name, c := range map[string]struct {
 		manager contexts.Manager
-		earlier bool
 		// upToNotes counts the tokens of the first reply and the notes after it.
 		upToNotes int
 		sum       float64
@@ -176,12 +175,8 @@ func TestNotesLeaveRoomForAReply(t *testing.T) {
 		"summarize":      {manager: summarizing(t, contexts.Turns{}, 5000), upToNotes: 700, sum: 2},
 		"a question":     {manager: questioning(func(*contexts.Compaction) contexts.Question { return notesQuestion }), upToNotes: 700, sum: 2},
 		"unusable notes": {manager: strict, upToNotes: 700, sum: 1},
-		"an earlier run": {manager: summarizing(t, contexts.Turns{}, 5000), earlier: true, upToNotes: 800, sum: 1},
 	} {
 		cfg := Config{Policy: scripted.New(endless), Context: c.manager, MaxRolloutTokens: 800, MaxSteps: 3, FinalAnswer: new(false)}
-		cfg.Legacy.QuestionsRepeat = c.earlier
-		cfg.Legacy.QuestionsEndRows = c.earlier
-		cfg.Legacy.NoReserveForReply = c.earlier
 		s := playTask(t, newAgent(t, cfg))
 		turns := slices.Collect(s.Turns())
 		require.Equal(t, c.upToNotes, len(turns[0].Sampled())+len(turns[1].Sampled()), name)
@@ -196,7 +191,6 @@ func TestASideQuestionEndsNoRow(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		rewrite  func(*contexts.Compaction) []rollout.Message
-		earlier  bool
 		response int
 		// rows has t for a turn of the task, and f for a question.
 		rows string
@@ -205,12 +199,8 @@ func TestASideQuestionEndsNoRow(t *testing.T) {
 		"the new result is shorter": {rewrite: shorten, rows: "ttt f f"},
 		"the row keeps its limit":   {response: 100, rows: "tt f f"},
 		"the history is dropped":    {rewrite: func(c *contexts.Compaction) []rollout.Message { return c.Seed }, rows: "t f t f t"},
-		"an earlier run":            {earlier: true, rows: "t f t f t"},
 	} {
 		cfg := Config{Policy: scripted.New(undistracted(add(1), add(2), "done")), Env: counting{tools: true}, MaxResponseTokens: c.response}
-		cfg.Legacy.QuestionsRepeat = c.earlier
-		cfg.Legacy.QuestionsEndRows = c.earlier
-		cfg.Legacy.NoReserveForReply = c.earlier
 		s := playDeciding(t, cfg, rollout.Task{}, contexts.Base{}, deciding{decide: func(ctx context.Context, in *contexts.Compaction) (res contexts.Result, err error) {
 			res.Turns, err = in.Ask(ctx, nil, notesQuestion)
 			res.Unchanged = c.rewrite == nil

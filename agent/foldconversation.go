@@ -61,7 +61,7 @@ func splitAtQuotes(text string, quoted rollout.List[rollout.Message]) (pieces []
 // setAside turns the turns of a fold into side questions if the prompt after the fold continues the task's training
 // sequence. Otherwise these turns would end that sequence, and the next sequence would repeat all of it.
 func (st *step) setAside(turns []*rollout.Turn, prompt rollout.Tokens) {
-	if len(turns) == 0 || st.agent.cfg.Legacy.QuestionsEndRows {
+	if len(turns) == 0 {
 		return
 	}
 	for last := range st.state.Backward() {

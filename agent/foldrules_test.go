@@ -285,15 +285,14 @@ func TestAManagerForOpenRepliesAlsoFoldsATightContext(t *testing.T) {
 
 func TestOnlyTheFoldBeforeTheLastStepIsFree(t *testing.T) {
 	for name, c := range map[string]struct {
-		used           int
-		earlier, costs bool
+		used  int
+		costs bool
 	}{
 		"two steps are left": {used: 1, costs: true},
 		"one is left":        {used: 2},
 		"none is left":       {used: 3, costs: true},
-		"an earlier run":     {used: 2, earlier: true, costs: true},
 	} {
-		at := situation{noFreeFold: c.earlier, budget: budget{steps: allowance{limit: 3, used: c.used}}}
+		at := situation{budget: budget{steps: allowance{limit: 3, used: c.used}}}
 		assert.Equal(t, c.costs, at.costsStep(oneStep, 1), name)
 	}
 }
@@ -327,14 +326,11 @@ func (twiceAtFirst) ShouldCompact(s rollout.State, _ policy.Prompt, _ contexts.A
 	return s.TurnsTaken() == 1 && s.Compactions < 2
 }
 
-func TestOnlyInAnEarlierRunAManagerThatChangesNothingIsAskedAgain(t *testing.T) {
+func TestAManagerThatChangesNothingIsNotAskedAgain(t *testing.T) {
 	m := twiceAtFirst{once{compact: func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
 		turn, err := c.AskOne(ctx, say("a"))
 		return contexts.Result{Unchanged: true, Turns: []*rollout.Turn{turn}}, err
 	}}}
-	for isEarlier, want := range map[bool]int{false: 1, true: 2} {
-		c := Config{Policy: scripted.New(echoing), Context: m}
-		c.Legacy.QuestionsRepeat = isEarlier
-		assert.Equal(t, want, playTask(t, newAgent(t, c)).Tagged(rollout.TagFold))
-	}
+	c := Config{Policy: scripted.New(echoing), Context: m}
+	assert.Equal(t, 1, playTask(t, newAgent(t, c)).Tagged(rollout.TagFold))
 }

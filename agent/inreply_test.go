@@ -187,7 +187,6 @@ func TestWhatAManagerAppendsIsAnUntrainedPartOfTheReply(t *testing.T) {
 	ids := scripted.Encode
 	for name, c := range map[string]struct {
 		shown, appended string
-		earlier         bool
 		sum             float64
 	}{
 		"after the whole reply":    {shown: thought + " Stop.</think>", appended: " Stop.</think>", sum: 7},
@@ -197,12 +196,10 @@ func TestWhatAManagerAppendsIsAnUntrainedPartOfTheReply(t *testing.T) {
 		"notes that quote its end": {shown: "Notes: " + thought[15:] + ", so 4"},
 		"in place of its end":      {shown: thought[:15] + "(more)"},
 		"in place of its middle":   {shown: thought[:9] + "(more)" + thought[15:]},
-		"in an earlier run":        {shown: thought + " Stop.</think>", earlier: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sampled := len(ids(thought+call)) + 1
 			cfg := Config{Policy: scripted.New(undistracted(thought + call)), Env: counting{tools: true}, MaxSteps: 1, MaxTokens: sampled, FinalAnswer: new(false)}
-			cfg.Legacy.AppendedIsNoReply = c.earlier
 			s := playDeciding(t, cfg, rollout.Task{}, segmentsOf(len(ids(thought))), deciding{decide: func(_ context.Context, in *contexts.Compaction) (contexts.Result, error) {
 				return contexts.Result{Messages: in.Messages, OpenIDs: ids(c.shown), Unchanged: in.Rollout.Len() > 1}, nil
 			}})

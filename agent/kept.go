@@ -13,7 +13,7 @@ func (st *step) noteKept(old rollout.List[rollout.Message]) {
 	s := st.state
 	last := s.Rewrites.Len() - 1
 	r := s.Rewrites.At(last)
-	if r.TokenLimit == 0 || !r.FreedNothing() || st.open || st.agent.cfg.Legacy.KeptTurnsDelayTrigger {
+	if r.TokenLimit == 0 || !r.FreedNothing() || st.open {
 		return
 	}
 	r.Kept, r.Lasting = st.measureKept(old, r.After)

@@ -36,9 +36,6 @@ type situation struct {
 	refused bool
 	// answerIgnored says that the environment does not score the final answer.
 	answerIgnored bool
-	// noFreeFold says that a fold always uses a step, even when a full context forces it before the last step. Only a
-	// resumed run of an earlier release sets it.
-	noFreeFold bool
 	// candidates are the managers that may still act before this request, in order.
 	candidates []candidate
 }
@@ -195,9 +192,7 @@ func (at *situation) whenFull() decision {
 // leavesReply reports whether the budget allows a reply after a context manager's fold. Notes that no prompt ever has
 // would be trained with a reward on which they had no effect.
 func (at *situation) leavesReply(c *candidate) bool {
-	hasTokens := c.notes == 0 || at.tokens.left() > at.reserve()
-	takesLastStep := at.noFreeFold && c.cost == oneStep && !at.canSpareStep()
-	return hasTokens && !takesLastStep
+	return c.notes == 0 || at.tokens.left() > at.reserve()
 }
 
 // canSpareStep reports whether a fold can use a step and still leave a reply that the environment scores. An ignored
@@ -216,7 +211,7 @@ func (at *situation) costsStep(p foldCost, turns int) bool {
 		// A fold before the last step that can earn a reward is free. Only a full context, or a call of Compact, leads
 		// to such a fold.
 		isBeforeLastStep := at.steps.left() == 1 && !at.canSpareStep()
-		return at.noFreeFold || !isBeforeLastStep
+		return !isBeforeLastStep
 	}
 	return p == stepIfAsked && turns > 0 && at.steps.left() > 0 && at.canSpareStep()
 }

@@ -86,7 +86,6 @@ func (s *simulation) play(t *testing.T, words []string) {
 	case "start":
 		s.start(Config{MaxSteps: n["steps"], FinalAnswer: new(n["final"] > 0), MaxRolloutTokens: n["rollout"], MaxResponseTokens: n["response"]}, n["window"], n["prompt"])
 		s.answerIgnored = n["ignored"] > 0
-		s.noFreeFold = n["earlier"] > 0
 	case "segment":
 		s.segment(n["tokens"])
 	case "reply":

@@ -52,9 +52,6 @@ func (st *step) currentPlan() *plan {
 	if p == nil || p.from.Rollout.ContextVersion == s.ContextVersion {
 		return p
 	}
-	if st.agent.cfg.Legacy.MaskingEndsPlan {
-		return nil
-	}
 	maskings := 0
 	for i := p.from.Rollout.Rewrites.Len(); i < s.Rewrites.Len() && s.Rewrites.At(i).Effect == maskedEffect; i++ {
 		maskings++
@@ -201,7 +198,7 @@ func (p *plan) ask(ctx context.Context, a *Agent, branch string) (contexts.Resul
 	// these seeds apart from the seeds of another manager that asks in the same step.
 	c.Rollout.Branch = branch + "/planned"
 	// The record is not c.Asked. With that, the seed of a question would depend on whether it runs in the background.
-	record := &contexts.Asked{Legacy: a.cfg.Legacy.UnrecordedQuestions}
+	record := &contexts.Asked{}
 	c.Rollout = branchdata.With(&c.Rollout, record)
 	folding := a.recordingIn(record)
 	folding.cfg.before = c.Rollout.Backward()

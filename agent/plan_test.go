@@ -102,9 +102,7 @@ func TestOnlyTheRewritesSinceAPlanCanEndIt(t *testing.T) {
 	st := stepOf(t, nil, planning{})
 	rewrite(st, "summarised")
 	require.NoError(t, st.planAhead(t.Context()))
-	st.agent.cfg.Legacy.MaskingEndsPlan = true
 	assert.NotNil(t, st.currentPlan())
-	st.agent.cfg.Legacy.MaskingEndsPlan = false
 	rewrite(st, maskedEffect)
 	assert.NotNil(t, st.currentPlan())
 	rewrite(st, "dropped")

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/resume/legacy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -169,11 +168,4 @@ func TestAManagerCanKeepARecordedQuestionOutOfTraining(t *testing.T) {
 	})
 	texts, _ := askedIn(s)
 	assert.Equal(t, []string{"a" + string(rollout.UnusedUntrained)}, texts)
-}
-
-func TestARunOfAnEarlierReleaseRecordsActions(t *testing.T) {
-	s := playOnce(t, Config{Legacy: legacy.Behaviors{UnrecordedQuestions: true}}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
-		return contexts.Result{Unchanged: true}, delegate(ctx, c, add(10))
-	})
-	assert.Equal(t, 1, s.Tagged(rollout.TagFold))
 }

@@ -28,7 +28,7 @@ func (st *step) completeResult(asked *contexts.Asked, res *contexts.Result) {
 		res.State = s.Env
 	}
 	res.Replaced = cmp.Or(res.Replaced, rollout.Span{End: s.Messages.Len()})
-	if res.Unchanged || st.agent.cfg.Legacy.StrayResultsStay || !pairing.HasStrayResult(res.Messages) {
+	if res.Unchanged || !pairing.HasStrayResult(res.Messages) {
 		return
 	}
 	// Tool results without calls are repaired only if the old conversation had none. If the environment itself gives
@@ -152,7 +152,7 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 // markNotes marks which turns of the latest fold have their text in the new conversation. It changes the turns in
 // place, which is safe because no other branch has them yet.
 func (st *step) markNotes(turns []*rollout.Turn, writes []contexts.Write) {
-	if len(turns) == 0 || st.agent.cfg.Legacy.NotesAreLastReply {
+	if len(turns) == 0 {
 		return
 	}
 	added := foldnotes.Added(st.state)

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/resume/legacy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -18,13 +17,11 @@ func TestAResultWithoutItsCallNeverReachesTheModel(t *testing.T) {
 	type messages = []rollout.Message
 	for name, c := range map[string]struct {
 		// keep gets the task, a call and its result.
-		keep   func(messages) messages
-		legacy bool
-		roles  []rollout.Role
-		fault  string
+		keep  func(messages) messages
+		roles []rollout.Role
+		fault string
 	}{
 		"the call is cut off": {keep: func(m messages) messages { return messages{m[0], m[2]} }, roles: []rollout.Role{"user"}},
-		"an earlier run":      {keep: func(m messages) messages { return messages{m[0], m[2]} }, legacy: true, roles: []rollout.Role{"user", "tool"}},
 		"both stay":           {keep: slices.Clone[messages], roles: []rollout.Role{"user", "assistant", "tool"}},
 		"notes replace the call": {
 			keep:  func(m messages) messages { return messages{m[0], rollout.Assistant("I added."), m[2]} },
@@ -36,8 +33,7 @@ func TestAResultWithoutItsCallNeverReachesTheModel(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cfg := Config{Legacy: legacy.Behaviors{StrayResultsStay: c.legacy}}
-			s := playOnce(t, cfg, func(_ context.Context, in *contexts.Compaction) (contexts.Result, error) {
+			s := playOnce(t, Config{}, func(_ context.Context, in *contexts.Compaction) (contexts.Result, error) {
 				res := contexts.Result{Messages: c.keep(in.Messages)}
 				if _, err := CheckResult(in, res); c.fault == "" {
 					assert.NoError(t, err)

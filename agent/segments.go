@@ -18,7 +18,7 @@ func (a *Agent) chooseSegments() contexts.Defaults {
 	readsCalls := parser.Unnamed(c.Parser) && a.hasTools()
 	inChunks := SegmentsAreSteps(c.Context, c.Parser) && !readsCalls
 	// In a game, MaxSteps limits the moves. If segments counted as steps, the same replies would get another reward.
-	isGame := parser.Unnamed(c.Parser) && a.envCan.Moves && !a.envCan.OneMove && !c.Legacy.SegmentsUseMoves
+	isGame := parser.Unnamed(c.Parser) && a.envCan.Moves && !a.envCan.OneMove
 	if !ok || inChunks && !isGame {
 		return d
 	}

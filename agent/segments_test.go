@@ -11,7 +11,6 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/resume/legacy"
 	"focus/internal/turn/content"
 	"focus/parser"
 	"focus/policy"
@@ -278,7 +277,7 @@ func (g game) Step(_ context.Context, at env.Session, a rollout.Action) (env.Ses
 func playGame(t require.TestingT, c Config, g game, facts Config) (o outcome, chunks int) {
 	g.moves, g.chunks = &o.Told, &chunks
 	c.Env = g
-	c.EnvIgnoresSegments, c.Legacy = facts.EnvIgnoresSegments, facts.Legacy
+	c.EnvIgnoresSegments = facts.EnvIgnoresSegments
 	a, err := New(c)
 	require.NoError(t, err)
 	path, err := a.Play(context.Background(), Expansion{})
@@ -321,7 +320,6 @@ func TestWhoGetsChunksAndPaysForThem(t *testing.T) {
 		"a user's game":      {moves: 4, chunks: 4},
 		"a job of one reply": {game: game{oneMove: true}, moves: 2, chunks: 2},
 		"a parser of chunks": {parser: parser.TokenChunk(), moves: 2, chunks: 2},
-		"an earlier run":     {facts: Config{EnvIgnoresSegments: true, Legacy: legacy.Behaviors{SegmentsUseMoves: true}}, moves: 2, chunks: 2},
 	} {
 		cfg := Config{Policy: scripted.New(continuing("e2-e4")), Context: segmentsOf(3), Parser: c.parser, MaxSteps: 4}
 		o, chunks := playGame(t, cfg, c.game, c.facts)

@@ -38,8 +38,7 @@ func (a *Agent) newStep(s *rollout.State, d replyKind) *step {
 	st.wanted = d
 	st.begun = len(s.Given)+s.Len() > 0
 	st.open = a.heldSegment(s) != nil
-	st.answerIgnored = a.envCan.IgnoresFinalAnswer && !a.cfg.Legacy.FoldTakesLastTurn
-	st.noFreeFold = a.cfg.Legacy.FoldTakesLastTurn
+	st.answerIgnored = a.envCan.IgnoresFinalAnswer
 	return st
 }
 
@@ -145,9 +144,6 @@ type lastQuestions map[int]lastQuestion
 // noteQuestion records that a context manager has asked the policy and changed nothing, so that it is not offered the
 // same fold again. Its trigger would still fire, so it could ask for ever.
 func (st *step) noteQuestion(m *compactor, d decision) {
-	if st.agent.cfg.Legacy.QuestionsRepeat {
-		return
-	}
 	all := lastQuestions{}
 	maps.Copy(all, branchdata.Get[lastQuestions](st.state))
 	// In a chain of repeated calls, it may be the first call that was offered the fold of a full context.

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/resume/legacy"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -468,20 +467,6 @@ func TestBuiltInNotesAtTheSameTimeHaveTheirOwnSeeds(t *testing.T) {
 		require.Len(t, seeds, 2)
 		assert.NotEqual(t, seeds[0], seeds[1])
 	})
-}
-
-func TestARunOfAnEarlierReleaseRecordsNoWrappedNotes(t *testing.T) {
-	notes, err := contexts.NewSummarize(contexts.SummarizeConfig{})
-	require.NoError(t, err)
-	cfg := Config{MaxRolloutTokens: 400, Legacy: legacy.Behaviors{UnrecordedQuestions: true}}
-	s := playOnce(t, cfg, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
-		first, _ := notes.Compact(ctx, *c)
-		_, _ = c.Ask(ctx, nil, say("a"))
-		second, err := notes.Compact(ctx, *c)
-		assert.Equal(t, first.Turns[0].Sampling, second.Turns[0].Sampling)
-		return contexts.Result{Messages: second.Messages}, err
-	})
-	assert.Zero(t, s.Tagged(rollout.TagFold))
 }
 
 type scheduled struct{ contexts.Manager }

@@ -78,7 +78,6 @@ func (j Job) check(written []byte) error {
 	refuse(a.IgnoreInGiven != nil, "Agent.IgnoreInGiven: write tasks.start.ignore in Keys instead")
 	refuse(a.ForceFolds, "Agent.ForceFolds: forced folds are for a rehearsal, and must not be trained; leave it out")
 	refuse(a.EnvIgnoresSegments, "Agent.EnvIgnoresSegments: a run knows this only of the built-in environments; leave it out")
-	refuse(!isZero(a.Legacy), "Agent.Legacy: the run sets it when it resumes; leave it out")
 	refuse(a.Env != nil && gjson.GetBytes(written, "mix").Exists(), "Agent.Env: each source of a mixture opens its own environment; add yours with RegisterEnv and use a job file")
 	refuse(j.Credit.Method == nil && !isZero(j.Credit.Options), "Credit.Method: is missing; for groups, use credit.Chain{Base: credit.BaseRLOO}")
 	refuse(len(j.Rewards) > 0 && gjson.GetBytes(written, "mix").Exists(), "Rewards: each source of a mixture has its own rewards; add yours with Register and name them in Keys")

@@ -35,7 +35,7 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 			unset = append(unset, field.Name)
 		}
 	}
-	require.ElementsMatch(t, []string{"Replies", "RowTools", "BranchPoints", "IgnoreInGiven", "ForceFolds", "EnvIgnoresSegments", "Legacy"}, unset, "these are refused")
+	require.ElementsMatch(t, []string{"Replies", "RowTools", "BranchPoints", "IgnoreInGiven", "ForceFolds", "EnvIgnoresSegments"}, unset, "these are refused")
 
 	j := Job{Agent: want, Keys: "tasks: {count: 6}"}
 	plan, err := j.plan()

@@ -2,7 +2,6 @@ package cmd_test
 
 import (
 	"context"
-	"encoding/json"
 	"io"
 	"maps"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
@@ -127,14 +125,6 @@ func TestRegisteredKindsChooseBranchPoints(t *testing.T) {
 		var log strings.Builder
 		require.Zero(t, cmd.Run(t.Context(), r, []string{"run", file, "--out", out}, io.Discard, &log), &log)
 		assert.Equal(t, want, forkTurns(out), keys)
-
-		// This folder is what an earlier release leaves if it is killed at the start.
-		about := checked(rundir.Read(out))
-		about.Rules = rundir.RulesOfPlainLoops - 1
-		killed := t.TempDir()
-		require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), checked(json.Marshal(about)), 0o600))
-		require.Zero(t, cmd.Run(t.Context(), r, []string{"run", file, "--out", killed, "--resume"}, io.Discard, &log), &log)
-		assert.Equal(t, []int32{1, 2, 3, 4}, forkTurns(killed), "%s, resumed", keys)
 	}
 }
 

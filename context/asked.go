@@ -22,8 +22,6 @@ type Asked struct {
 	Tokens int
 	// EnvIsClosed says that the rollout has used its last step, so the tools of the task run no more.
 	EnvIsClosed bool
-	// Legacy is set for a resumed run of an earlier release. There, no call of Ask changes the seed or the budget of another.
-	Legacy bool
 
 	// Turns has the turns of the questions, in the form and the order in which they join the rollout.
 	Turns []*rollout.Turn
@@ -59,7 +57,7 @@ type Asked struct {
 // Record adds turns that were not sampled by [Compaction.Ask]. They join the rollout, whether or not the manager
 // returns them. The built-in managers and the agent call it. The receiver may be nil.
 func (a *Asked) Record(turns ...*rollout.Turn) {
-	if a == nil || a.Legacy {
+	if a == nil {
 		return
 	}
 	a.mu.Lock()
@@ -108,7 +106,7 @@ const unorderedConversations = 1 << 29
 func (a *Asked) begin(r *request, earlier []*rollout.Turn, q *Question, prompt rollout.Tokens) {
 	r.number = cmp.Or(q.Number, len(earlier)+1)
 	r.conversation = r.number
-	if a == nil || a.Legacy {
+	if a == nil {
 		return
 	}
 	a.mu.Lock()
@@ -153,7 +151,7 @@ func (a *Asked) takeSeed(r *request, variant string) {
 // takeFoldSeeds gives the notes of a built-in manager a variant of the seeds that no other request has. It holds all
 // numbers of that variant until [Asked.keepFoldSeeds]. The receiver may be nil.
 func (a *Asked) takeFoldSeeds() (variant string) {
-	if a == nil || a.Legacy {
+	if a == nil {
 		return ""
 	}
 	a.mu.Lock()
@@ -179,7 +177,7 @@ func (a *Asked) isInUse(variant string) bool {
 
 // keepFoldSeeds frees the seeds of a variant, except those of its first requests. The receiver may be nil.
 func (a *Asked) keepFoldSeeds(variant string, requests int) {
-	if a == nil || a.Legacy {
+	if a == nil {
 		return
 	}
 	a.mu.Lock()
@@ -189,7 +187,7 @@ func (a *Asked) keepFoldSeeds(variant string, requests int) {
 
 // takePlan reports whether the result of the plan is still unused, and marks it as used. The receiver may be nil.
 func (a *Asked) takePlan() bool {
-	if a == nil || a.Legacy {
+	if a == nil {
 		return true
 	}
 	a.mu.Lock()

@@ -18,9 +18,6 @@ func (a *Asked) reserve(ctx context.Context, ids int, earlier []*rollout.Turn) (
 	if a == nil {
 		return 0, func() {}, nil
 	}
-	if a.Legacy {
-		return a.Spent, func() {}, nil
-	}
 	ids = min(ids, a.Tokens)
 	for {
 		spent, released := a.tryToReserve(ids, earlier)

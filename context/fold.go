@@ -9,8 +9,6 @@ import (
 
 	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/resume/legacy"
-	"focus/internal/turn/branchdata"
 	"focus/rollout"
 )
 
@@ -89,12 +87,10 @@ func (f *fold) askRetold(ctx context.Context, system, closing string) (rollout.S
 		user: func(record string) string {
 			return strings.Replace(f.m.cfg.TranscriptTemplate, "{transcript}", record, 1) + closing
 		},
-	}
-	if !branchdata.Get[legacy.Behaviors](&f.c.Rollout).NotesRequestCutEvenly {
-		request.findStaying = func() (parts, pictures int) {
+		findStaying: func() (parts, pictures int) {
 			f.firstKept = f.staysAfterGaps()
 			return len(record) - f.firstKept, picturesFrom(f.c.Messages, f.firstKept)
-		}
+		},
 	}
 	end, err := f.retell(ctx, request)
 	f.shortened = request.shortened

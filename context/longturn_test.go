@@ -12,7 +12,6 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/resume/legacy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -104,14 +103,6 @@ func TestUnderALongTaskTheTriggerWaitsUntilAFoldHalvesThePrompt(t *testing.T) {
 	require.InDelta(t, 2*second.After+100, second.Before, 100, "the long result no longer counts")
 }
 
-func TestAResumedRunOfAReleaseWaitsUntilThePromptHasDoubled(t *testing.T) {
-	w := oneLongResult()
-	w.turns = append(w.turns, evenWalk(10, 100).turns...)
-	release := agent.Config{Legacy: legacy.Behaviors{KeptTurnsDelayTrigger: true}}
-	s := w.play(t, release, summarize(t, contexts.SummarizeConfig{MaxPromptTokens: 2000, Guided: true}))
-	require.InDelta(t, 2*s.Rewrites.At(0).After+100, s.Rewrites.At(1).Before, 100)
-}
-
 func TestARewriteHasItsReason(t *testing.T) {
 	w := evenWalk(6, 500)
 	require.Equal(t, "threshold", w.play(t, agent.Config{}, recent(t, 2, contexts.Turns{})).Rewrites.At(0).Reason)
@@ -132,29 +123,25 @@ func BenchmarkLongTurns(b *testing.B) {
 	for range 900 {
 		turns = append(turns, []int{min(8000, int(250*math.Exp(1.6*r.NormFloat64())))})
 	}
-	for name, release := range map[string]bool{"0.6.0": true, "now": false} {
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				w := &walk{turns: turns, notes: []string{strings.Repeat("n", 1100)}}
-				c := agent.Config{MaxSteps: 2000, MaxTokens: 2048, Legacy: legacy.Behaviors{KeptTurnsDelayTrigger: release}}
-				s := play(b, w.agent(b, c, summarize(b, contexts.SummarizeConfig{MaxPromptTokens: trigger, KeepTurns: 2})))
-				var above, inRow, mostInRow, longest int
-				for _, prompt := range w.prompts {
-					tokens := len(scripted.Encode(prompt))
-					longest = max(longest, tokens)
-					if tokens <= trigger {
-						inRow = 0
-						continue
-					}
-					above++
-					inRow++
-					mostInRow = max(mostInRow, inRow)
-				}
-				b.ReportMetric(100*float64(above)/float64(len(w.prompts)), "%above")
-				b.ReportMetric(float64(mostInRow), "in-a-row")
-				b.ReportMetric(float64(longest), "longest")
-				b.ReportMetric(float64(s.Rewrites.Len()), "folds")
+	for b.Loop() {
+		w := &walk{turns: turns, notes: []string{strings.Repeat("n", 1100)}}
+		c := agent.Config{MaxSteps: 2000, MaxTokens: 2048}
+		s := play(b, w.agent(b, c, summarize(b, contexts.SummarizeConfig{MaxPromptTokens: trigger, KeepTurns: 2})))
+		var above, inRow, mostInRow, longest int
+		for _, prompt := range w.prompts {
+			tokens := len(scripted.Encode(prompt))
+			longest = max(longest, tokens)
+			if tokens <= trigger {
+				inRow = 0
+				continue
 			}
-		})
+			above++
+			inRow++
+			mostInRow = max(mostInRow, inRow)
+		}
+		b.ReportMetric(100*float64(above)/float64(len(w.prompts)), "%above")
+		b.ReportMetric(float64(mostInRow), "in-a-row")
+		b.ReportMetric(float64(longest), "longest")
+		b.ReportMetric(float64(s.Rewrites.Len()), "folds")
 	}
 }

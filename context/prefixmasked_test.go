@@ -12,7 +12,6 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/resume/legacy"
 	"focus/rollout"
 )
 
@@ -60,17 +59,6 @@ func TestAPlanOutlastsMasking(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestARunOfAnEarlierReleasePlansAgainAfterMasking(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		// The model's first fold is due before the same reply under both rules. The later cut has more turns.
-		replaced := func(rules legacy.Behaviors) int {
-			s := play(t, (&pager{pages: 30}).agent(t, agent.Config{Legacy: rules}, maskingEachTurn(t, 1, true)...))
-			return foldTurns(s)[0].Replaced.End
-		}
-		require.Greater(t, replaced(legacy.Behaviors{MaskingEndsPlan: true}), replaced(legacy.Behaviors{}))
-	})
 }
 
 func TestAPlanIsReplacedIfMaskingHasTakenWhatItWouldFree(t *testing.T) {

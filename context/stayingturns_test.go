@@ -9,7 +9,6 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/resume/legacy"
 	"focus/rollout"
 )
 
@@ -50,14 +49,6 @@ func TestAResultThatMayNotStayIsNotCutFirst(t *testing.T) {
 	w.play(t, agent.Config{MaxTokens: 128}, summarize(t, contexts.SummarizeConfig{MaxPromptTokens: 6000}))
 	_, newer, _ := strings.Cut(w.foldPrompts[0], "(1.0 ")
 	assert.Greater(t, strings.Count(newer, "x"), 2000)
-}
-
-func TestAResumedRunOfAReleaseCutsAllTurnsAlike(t *testing.T) {
-	w := twoPages(3500, 4500)
-	release := agent.Config{MaxTokens: 128, Legacy: legacy.Behaviors{NotesRequestCutEvenly: true}}
-	s := w.play(t, release, summarize(t, contexts.SummarizeConfig{MaxPromptTokens: 5000}))
-	assert.Equal(t, 2, strings.Count(w.foldPrompts[0], "characters are left out"))
-	assert.Equal(t, 1, shortenedRequests(s))
 }
 
 func TestOnlyARequestThatLacksTextIsMarked(t *testing.T) {

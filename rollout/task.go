@@ -38,8 +38,6 @@ type Task struct {
 	// TemplateKwargs is empty, or a JSON object with variables that the chat template gets in each prompt of
 	// this task. They take precedence over those of the policy. See policy.Abilities.ForTask.
 	TemplateKwargs string `json:",omitempty"`
-	// PlainTags says that tags such as <think> in Messages are encoded as those of a tool result are.
-	PlainTags bool `json:",omitempty"`
 	// Solved is nil unless the task brings a solved conversation. It is no column, so only Go code can read it.
 	Solved *Solved `json:"-"`
 	// Source is the name of the task's source in a mixture, and empty without one.

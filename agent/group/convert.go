@@ -36,12 +36,6 @@ type Converter struct {
 	// ComparesHints lets Estimate compare branches that were given different hints. By default, only branches with the
 	// same hint are compared.
 	ComparesHints bool
-	// UnscoredKeepLoss keeps the loss mask on the turns that only a branch without a reward has, as runs of earlier
-	// releases do. By default these turns are masked.
-	UnscoredKeepLoss bool
-	// FailedLeaveWeight gives the weight of a failed branch to its siblings, as runs of earlier releases do. By default
-	// the branch takes its share with it.
-	FailedLeaveWeight bool
 }
 
 // Convert computes the advantages of a searched tree, and returns the input of [dataset.Build]. The caller sets its
@@ -91,7 +85,7 @@ func (c Converter) amend(agent string, numbers credit.Tree) error {
 
 // turnWeights returns the weight of each turn of an edge, where 0 masks a turn. It is nil if none is masked.
 func (c Converter) turnWeights(t *search.Tree, n *search.Node, credits *credit.Credit) []float64 {
-	if c.UnscoredKeepLoss || credits.Nodes[n.ID].Advantage != nil {
+	if credits.Nodes[n.ID].Advantage != nil {
 		return credits.TurnWeights(int(n.ID))
 	}
 	// A branch without a reward still has the advantages of its shared turns, so a trainer takes its sequence. Its own
@@ -174,7 +168,7 @@ func (c Converter) nodeOf(n *search.Node, turns []*rollout.Turn) credit.Node {
 		c.setReward(&out, n.State)
 	}
 	if n.Failure != nil && !isNoSample(n.Failure) {
-		out.Failed = !c.FailedLeaveWeight
+		out.Failed = true
 	}
 	return out
 }
@@ -187,7 +181,7 @@ func isNoSample(f *rollout.Failure) bool {
 
 func (c Converter) setReward(leaf *credit.Node, end rollout.State) {
 	leaf.Reward = c.shares().Outcome(end)
-	leaf.Failed = leaf.Reward == nil && !c.FailedLeaveWeight
+	leaf.Failed = leaf.Reward == nil
 	// The filter for zero-variance groups gets the reward without penalties, so that a penalty does not count as a
 	// difference between rewards.
 	if reward, scored := end.Reward(); scored {

@@ -47,19 +47,11 @@ func (h *Host) hostOf(section, path string) *Host {
 			return known
 		}
 	}
-	added := New(Config{Workers: workers, Limit: h.objectLimit(h.asked.Limit)})
+	added := New(Config{Workers: workers, Limit: cmp.Or(h.asked.Limit, noLimit)})
 	added.job = h
 	h.objects = append(h.objects, added)
 	h.apart = append(h.apart, added)
 	return added
-}
-
-// objectLimit returns the time limit for a call of a Python object. written is the limit in the job, or 0 without one.
-func (h *Host) objectLimit(written time.Duration) time.Duration {
-	if h.job.Legacy.UnlimitedObjects {
-		return noLimit
-	}
-	return cmp.Or(written, noLimit)
 }
 
 // origin returns the value of a frame's `origin` for a task. It is empty unless the worker runs in the user's own process,

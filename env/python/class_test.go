@@ -49,20 +49,16 @@ func TestWhichMethodsAreTools(t *testing.T) {
 	h, path := sharedHost(t), file(t, "env.py", support)
 	for _, c := range []struct {
 		name, convention string
-		earlier          bool
 		want             []string
 	}{
-		{"Support", "", false, []string{"refund"}},
-		{"Support", "gymnasium", false, nil},
-		{"Support", "", true, nil},
-		{"Listed", "gymnasium", false, []string{"solution"}},
-		{"Door", "", false, nil},
-		{"Door", "trl", false, []string{"close"}},
-		{"Door", "", true, []string{"close"}},
-		{"Doors", "", false, []string{"close"}},
+		{"Support", "", []string{"refund"}},
+		{"Support", "gymnasium", nil},
+		{"Listed", "gymnasium", []string{"solution"}},
+		{"Door", "", nil},
+		{"Door", "trl", []string{"close"}},
+		{"Doors", "", []string{"close"}},
 	} {
 		w := h.Env(EnvConfig{Path: path, Name: c.name, Convention: c.convention}, 1)
-		w.Earlier = c.earlier
 		require.NoError(t, w.Abilities().Probe(t.Context()))
 		var got []string
 		for _, tool := range w.Abilities().Tools {

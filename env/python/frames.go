@@ -8,7 +8,6 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"focus/internal/resume/legacy"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )
@@ -23,8 +22,6 @@ type frame struct {
 	Timed   bool `json:"timed,omitempty"`
 
 	ListedTypes []string `json:"listed_types,omitempty"`
-	// Legacy has the behaviours of earlier releases that the run keeps.
-	Legacy *legacy.Behaviors `json:"legacy,omitempty"`
 
 	Kind       string            `json:"kind,omitempty"`
 	Path       string            `json:"path,omitempty"`
@@ -34,10 +31,7 @@ type frame struct {
 	Versions   map[string]string `json:"versions,omitempty"`
 	Owner      *owner            `json:"owner,omitempty"`
 	Watch      bool              `json:"watch,omitempty"`
-	Earlier    bool              `json:"earlier,omitempty"`
-	// StepRewardsOnly is that of the [World].
-	StepRewardsOnly bool            `json:"step_rewards_only,omitempty"`
-	Trainer         json.RawMessage `json:"trainer,omitempty"`
+	Trainer    json.RawMessage   `json:"trainer,omitempty"`
 
 	Samples  []sample `json:"samples,omitempty"`
 	Sessions []string `json:"sessions,omitempty"`

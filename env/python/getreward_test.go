@@ -39,7 +39,6 @@ func TestGetRewardBesideStep(t *testing.T) {
 	require.Empty(t, h.Warnings())
 	for _, c := range []struct {
 		name, class, convention string
-		ofARelease              bool
 		want                    float64
 		warning                 string
 	}{
@@ -49,11 +48,9 @@ func TestGetRewardBesideStep(t *testing.T) {
 		{name: "the class declares the sum", class: "Adding", want: 2},
 		{name: "the class declares that step pays", class: "Paying", want: 0.5},
 		{name: "by the letter of Gymnasium", class: "Both", convention: "gymnasium", want: 0.5, warning: "not called, because env.convention"},
-		{name: "a run of a release", class: "Both", ofARelease: true, want: 0.5, warning: "not called, because this run"},
 		{name: "it needs an argument", class: "Asking", warning: "not called, because it is no method without parameters"},
 	} {
 		w := h.Env(EnvConfig{Path: file(t, "games.py", games), Name: c.class, Convention: c.convention}, 1)
-		w.StepRewardsOnly = c.ofARelease
 		require.NoError(t, w.Abilities().Probe(t.Context()), c.name)
 		tr, err := playOne(t, w, rollout.Text{Content: "move"})
 		require.NoError(t, err, c.name)

@@ -20,7 +20,6 @@ import (
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/host/account"
-	"focus/internal/resume/legacy"
 	"focus/rollout"
 )
 
@@ -60,8 +59,6 @@ type Host struct {
 	Staged bool
 	// Modules has the texts of more modules that each file can import, by their names. Set it before the first use of the host.
 	Modules map[string]string
-	// Legacy is set by a job that resumes a run of an earlier release. Leave it at zero.
-	Legacy legacy.Behaviors
 
 	warnings notice.Channel
 	// telling protects the warnings that [Host.Warnings] will return.

@@ -39,7 +39,6 @@ type loadedFiles struct {
 // in all of them, into out.
 func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
 	f.Op, f.Owner = "load", h.owner
-	f.Legacy = &h.job.Legacy
 	if h.job.Modules != nil && !h.inCaller() {
 		f.Modules = h.job.Modules
 	}

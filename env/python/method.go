@@ -1,6 +1,7 @@
 package python
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,7 +51,7 @@ func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMes
 	m.code.hasNoThreads = true
 	m.limit = m.code.host.cfg.Limit
 	if c.Apart.Workers > 0 { // an object stays in the user's process, but has the limit of its section
-		m.limit = h.objectLimit(c.WrittenLimit)
+		m.limit = cmp.Or(c.WrittenLimit, noLimit)
 		m.hasOwnLimit = true
 	}
 	var loaded loadedMethod
@@ -68,7 +69,6 @@ func (h *Host) methodApart(ctx context.Context, c MethodConfig) (*Method, json.R
 	c.Apart.Interpreter = h.cfg.Interpreter
 	own := New(c.Apart)
 	own.Modules = h.job.Modules
-	own.Legacy = h.job.Legacy
 	own.Notice = h.Notice
 	own.Environ = h.Environ
 	own.Outages = h.Outages

@@ -13,8 +13,6 @@ import (
 	"focus/rollout"
 )
 
-func (w *World) joinsOpening() bool { return w.host.job.Legacy.JoinedOpening }
-
 // mayBeginEmpty reports whether a task may begin without any message. That is so for a game that makes its tasks from
 // seeds, also if a row has "prompt": []. No question can be lost there, and jobs of earlier releases play such games.
 func (w *World) mayBeginEmpty(task rollout.Task) bool {
@@ -40,7 +38,7 @@ func (w *World) lacksPrompt(task rollout.Task) bool {
 
 // firstMessages returns the messages with which a rollout of a task begins, given the worker's answer to `open`.
 func (w *World) firstMessages(task rollout.Task, a stepped) ([]rollout.Message, error) {
-	if w.joinsOpening() || !w.lacksPrompt(task) {
+	if !w.lacksPrompt(task) {
 		return w.joined(task, a), nil
 	}
 	written := slices.Clone(a.Messages)
@@ -77,7 +75,7 @@ func (w *World) joined(task rollout.Task, a stepped) []rollout.Message {
 	// After a system message alone, the observation is the first message of the user. But GRPOTrainer continues
 	// even a system message in the column `prompt`, and a class that is written for it must get the same tokens.
 	asInTRL := w.loaded.Convention == "trl" && gjson.GetBytes(task.Row, "prompt.0").Exists()
-	continues := !opening.OnlySystem(prompt) || asInTRL || w.joinsOpening()
+	continues := !opening.OnlySystem(prompt) || asInTRL
 	if w.loaded.Convention == "textarena" {
 		continues = false // the user cannot begin the game's text with a separator
 	}

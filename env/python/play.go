@@ -20,7 +20,7 @@ func (w *World) Reset(ctx context.Context, task rollout.Task) (env.Start, error)
 	episode := start.Session.State.(env.Episode[*session])
 	start.Session.State = state{episode}
 	// The rules put the row's system message in place of a lone one, which can have the first observation.
-	if first := episode.State.first; len(first) > 0 && opening.OnlySystem(task.Messages) && !w.joinsOpening() {
+	if first := episode.State.first; len(first) > 0 && opening.OnlySystem(task.Messages) {
 		start.Messages = slices.Clip(first)
 	}
 	episode.State.first = nil

@@ -129,13 +129,8 @@ func TestARewardGetsEachPartThatItCanRead(t *testing.T) {
 func TestVerlCountsNoTurnAfterTheLastReply(t *testing.T) {
 	atLimit := twoTurns()
 	atLimit.Completion = append(atLimit.Completion, rollout.User("result"))
-	for isEarlier, want := range map[bool]string{false: "4", true: "5"} {
-		t.Run(want, func(t *testing.T) {
-			h := decodingHost(t)
-			h.Legacy.LastResultsAreTurn = isEarlier
-			assert.Equal(t, want, shownBy(t, showing(t, h, "solution_str, extra_info", "extra_info['num_turns']"), atLimit))
-		})
-	}
+	h := decodingHost(t)
+	assert.Equal(t, "4", shownBy(t, showing(t, h, "solution_str, extra_info", "extra_info['num_turns']"), atLimit))
 }
 
 func TestOtherPartsAreNotSent(t *testing.T) {

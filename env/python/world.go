@@ -35,12 +35,6 @@ type World struct {
 	// Folds says that conversations are rewritten. Sessions then replay themselves, which a search does not count
 	// as tool calls. If the agent replayed them, a job with such a budget would get other trees than its stored runs.
 	Folds bool
-	// Earlier continues a run of an earlier release with the tools that it had: `close` is one, and a class
-	// with `step` has none.
-	Earlier bool
-	// StepRewardsOnly continues a run of an earlier release with the rewards that it had: get_reward is not
-	// called in a class that has `step` and no tools.
-	StepRewardsOnly bool
 	// TasksWanted is how many tasks an endless task set must have at least.
 	TasksWanted int
 
@@ -162,9 +156,8 @@ func (w *World) probe(ctx context.Context) (err error) {
 	}
 	w.fn, w.limit = w.host.name("env"), w.host.limit(w.cfg.Limits.CallTime)
 	f := frame{Fn: w.fn, Kind: "environment", Name: w.cfg.Name, Convention: w.cfg.Convention, Args: w.cfg.Args, Seed: w.seed}
-	f.Watch, f.Earlier = !w.Whole && w.cfg.Branching == "", w.Earlier
+	f.Watch = !w.Whole && w.cfg.Branching == ""
 	f.Watch = f.Watch && !w.host.inCaller() // the hooks of the watch would stay in the user's process
-	f.StepRewardsOnly = w.StepRewardsOnly
 	f.Text = &w.cfg.Text
 	f.Count = w.TasksWanted
 	if err := w.load(ctx, f, &w.loaded); err != nil {

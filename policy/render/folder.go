@@ -45,7 +45,6 @@ func renderer(fsys fs.FS, tok *tokenizer.Tokenizer, o Options) (Renderer, string
 	if err != nil {
 		return nil, "", err
 	}
-	t.losesOpener = o.LosesOpener
 	return t, src.From, nil
 }
 

@@ -45,9 +45,6 @@ type Options struct {
 	// place of the parser that focus would choose. With {}, no response template is used. Default: that of the
 	// tokenizer, if no dialect fits.
 	ResponseTemplate map[string]any `yaml:"response_template"`
-	// LosesOpener leaves out the prompt's "<think>" where the history shows the sampled text of a reply. It is only
-	// for resuming a run of release 0.7.0 or before.
-	LosesOpener bool `yaml:"-"`
 }
 
 // Validate returns an error that names every invalid option.

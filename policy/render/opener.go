@@ -94,7 +94,7 @@ func (t *Template) showsWell(content, lastWord string) bool {
 func (t *Template) reopened(messages []adapted) (m rollout.Message, opener string) {
 	last := len(messages) - 1
 	m = messages[last].Message
-	if len(m.Sampled) == 0 || m.Reasoning != "" || len(m.ToolCalls) > 0 || t.losesOpener {
+	if len(m.Sampled) == 0 || m.Reasoning != "" || len(m.ToolCalls) > 0 {
 		return m, ""
 	}
 	k := t.markers()
@@ -125,7 +125,7 @@ func (t *Template) reopened(messages []adapted) (m rollout.Message, opener strin
 // reply from the second place to the first.
 func (t *Template) behindOpener(text string, start int, said []rollout.TokenID) int {
 	k := t.markers()
-	if start < 0 || t.losesOpener || k.open == "" || !t.rawForms().byPlace {
+	if start < 0 || k.open == "" || !t.rawForms().byPlace {
 		return start
 	}
 	thought, _, isClosed := strings.Cut(string(t.enc.AppendBytes(nil, said)), k.closing)

@@ -89,9 +89,6 @@ func TestTheHistoryHasTheOpenerThatTheModelSaw(t *testing.T) {
 			opener: "<think>", sampled: thinks, options: asText, parsed: calls(call), want: callAsText,
 		},
 		"a parsed answer": {reply: content, opener: "<think>", sampled: "</think>It is 4.", parsed: rollout.Message{Content: "It is 4."}, want: "It is 4."},
-		"a run of 0.7.0": {
-			reply: content, opener: "<think>", sampled: thinks, options: render.Options{Tools: render.ToolsAsText, LosesOpener: true}, parsed: calls(call), want: thinks,
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			chat := thinker(t, c.reply, c.opener, c.options)

@@ -74,19 +74,15 @@ func (p *taskPolicy) Abilities() policy.Abilities { return p.can }
 // rendererOf returns a renderer for a task that has tags in its text or its own chat_template_kwargs. It returns nil
 // for any other task.
 func (c *Chat) rendererOf(task *rollout.Task) (Renderer, error) {
-	messages := task.Messages
-	if task.PlainTags {
-		messages = nil
-	}
 	switch r := c.renderer.(type) {
 	case *ChatML:
-		if texts := r.tags.textsOf(messages); texts != nil {
+		if texts := r.tags.textsOf(task.Messages); texts != nil {
 			own := *r
 			own.task = texts
 			return &own, nil
 		}
 	case *Template:
-		if texts := r.tags.textsOf(messages); texts != nil || task.TemplateKwargs != "" {
+		if texts := r.tags.textsOf(task.Messages); texts != nil || task.TemplateKwargs != "" {
 			varied, err := r.withKwargs(task.TemplateKwargs)
 			if err != nil {
 				return nil, fmt.Errorf("chat_template_kwargs: %w", err)

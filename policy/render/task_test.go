@@ -109,7 +109,6 @@ func TestOnlyTheTagsOfATaskGetTheirIDs(t *testing.T) {
 				require.Equal(t, c.tags, strings.Count(got, "{<b>}"), got)
 				plain := strings.NewReplacer("{<b>}", "<b>", "{[THINK]}", "[THINK]").Replace(got)
 				require.Equal(t, plain, spelling(t, safe, rollout.Task{Messages: c.task}, c.shown...))
-				require.Equal(t, plain, spelling(t, chat, rollout.Task{Messages: c.task, PlainTags: true}, c.shown...))
 			}
 		})
 	}

@@ -71,10 +71,9 @@ type Template struct {
 	lastTools *atomic.Pointer[parsedTools]
 	// namedMarkers is the result of named. Each fold and each question asks for it again.
 	namedMarkers func() (open, closing string)
-	// markers and rawForms are found when the first reply needs them. losesOpener is [Options.LosesOpener].
-	markers     func() markers
-	rawForms    func() rawForms
-	losesOpener bool
+	// markers and rawForms are found when the first reply needs them.
+	markers  func() markers
+	rawForms func() rawForms
 	// givenStops and eos are those of the [Source].
 	givenStops []rollout.TokenID
 	eos        string

@@ -24,7 +24,6 @@ from .boundary.results import to_json
 from .operations import OPERATIONS
 from .programs import PLAYING
 from .runtime import objects, other_loop, threads
-from .runtime.behaviors import Legacy
 from .runtime.blame import FATAL, fatal, is_library, owner_of
 from .runtime.calls import FRAME, Call, numpy_random
 from .runtime.current import RESTORE
@@ -78,8 +77,7 @@ class Guest(Wire):
         if not self.knows_loop and (self.held or frame.get("timed") or "later" in frame):
             self.held.append(functools.partial(self.handle, frame))
         elif not Call.ending:
-            if not Legacy.rows_as_json:
-                own_values.restore(frame, self.values_at)
+            own_values.restore(frame, self.values_at)
             if self.arguments and frame["op"] == "load":
                 own_values.restore_args(frame, self.arguments)
             if frame["op"] in SLOW_OPERATIONS:
@@ -267,7 +265,7 @@ class Guard:
         """
         if not isinstance(error, BaseException) or not error.__traceback__:
             return
-        if not FATAL and not Legacy.other_loop_is_tool_error and (why := other_loop.complaint(error)):
+        if not FATAL and (why := other_loop.complaint(error)):
             fatal(why)
         *_, (last, _) = traceback.walk_tb(error.__traceback__)
         quits = (

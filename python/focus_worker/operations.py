@@ -22,7 +22,6 @@ from .rewards.episodes import EnvNeeded
 from .rewards.function import Reward
 from .rewards.loading import load_reward
 from .runtime import versions
-from .runtime.behaviors import follow
 from .runtime.blame import unknown_types
 from .runtime.calls import Call, Limit, Randomness
 from .runtime.files import files_of_job
@@ -54,7 +53,6 @@ SESSIONS: dict[str, Session] = {}  # by their `s`: the open sessions, and the en
 
 
 async def load(frame: Frame) -> Mapping[str, object]:
-    follow(frame.get("legacy", {}))
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:
         from .runtime.owner import watch

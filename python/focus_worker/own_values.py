@@ -33,14 +33,10 @@ class Arguments(Protocol):
 
     def restore(self, path: str, args: dict[str, Any]) -> dict[str, Any]: ...
 
-    def has_stand_ins(self) -> bool: ...
-
 
 def restore_args(frame: Frame, arguments: Arguments) -> None:
     """Puts the original values into the `args` of a frame `load`."""
-    # A run of release 0.6.0 keeps getting JSON. That release refused values without a JSON form, so a job that has such
-    # a value cannot be resuming such a run: it only reuses it, and gets the originals.
-    if frame.get("args") and (not frame.get("legacy", {}).get("args_as_json") or arguments.has_stand_ins()):
+    if frame.get("args"):
         frame["args"] = arguments.restore(frame["path"], frame["args"])
 
 
@@ -61,7 +57,7 @@ def restore_row(row: dict[str, object] | None, own: Mapping[str, object], scored
     if not row:
         return
     restored = {name: visible(copy.deepcopy(value), row[name]) for name, value in own.items() if name in row}
-    if scored and "truth" in scored and "earlier" not in scored:  # an estimator of release 0.6.0 got the truth as JSON
+    if scored and "truth" in scored:
         scored["truth"] = copy.deepcopy(truth_of(scored, {**row, **restored}))
     row.update(restored)
 

@@ -161,12 +161,3 @@ class RowsTest(ObjectTest):
             "other": [enum.IntEnum("Level", "LOW").LOW, collections.Counter("a"), b"GIF89a", datetime.time(3)],
         }
         self.assertEqual(pathlib.Path(_tasks.store([row])).read_text(), json.dumps(row, default=_wire.plain) + "\n")
-
-    def test_a_resumed_older_run_goes_on_with_json(self):
-        keys = {"reward": lambda response, goal: isinstance(goal, tuple), "out": "run"}
-        rows = [{"prompt": "1", "goal": (1,)}]
-        with self.job(**keys) as job:
-            self.assertEqual(rewards(job.play(rows)), [1, 1])
-        file = pathlib.Path("run/run.json")
-        file.write_text(json.dumps(json.loads(file.read_text()) | {"rules": 3}))  # those of release 0.5.0
-        self.assertEqual(rewards(self.job(**keys).play(rows)), [0, 0])

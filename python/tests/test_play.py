@@ -185,27 +185,14 @@ class PlayTest(unittest.TestCase):
         self.assertEqual({row["advantages"][-1] for row in run.rows()}, {0.75})
         self.assertEqual(replies(run.path)["asked"], 0)
 
-    def test_only_a_run_that_a_release_has_begun_goes_on_with_reused_decisions(self):
+    def test_a_resumed_run_takes_no_decisions_from_the_run_that_it_reuses(self):
         args = argparse.Namespace(advantage=0.25)
         keys = {"credit": lambda rollouts: [args.advantage for _ in rollouts]}
 
-        def as_of_release(folder):
-            file = pathlib.Path(folder, "run.json")
-            described = json.loads(file.read_text())
-            described.pop("reused_only_replies", None)
-            file.write_text(json.dumps(described | {"rules": 3}))
-
-        def resumed(out):
-            return {row["advantages"][-1] for row in self.play(out=out, **keys).rows()}
-
         self.play(out="a", **keys)
-        as_of_release("a")
         args.advantage = 0.75
-        for out in ("new", "old"):
-            self.interrupt(out=out, reuse="a", **keys)
-        as_of_release("old")
-        self.assertEqual(resumed("new"), {0.75})
-        self.assertIn(0.25, resumed("old"))
+        self.interrupt(out="new", reuse="a", **keys)
+        self.assertEqual({row["advantages"][-1] for row in self.play(out="new", **keys).rows()}, {0.75})
 
     def test_cut_replies_name_the_manager_that_limits_them(self):
         class Short(context.ContextManager):

@@ -100,10 +100,7 @@ func (e *evaluation) tasks(o evalOptions, rows *training.Evaluated) ([]evaluate.
 		}
 	}
 	e.pickAnswers(out, trees)
-	// If an earlier release began the run, its tasks would look as if their searches had given up.
-	if !e.plan.Legacy().NoReturnedAnswer {
-		e.noteReturned(out, trees, o.above)
-	}
+	e.noteReturned(out, trees, o.above)
 	return out, nil
 }
 

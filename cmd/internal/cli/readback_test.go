@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -131,20 +130,6 @@ func TestAJobNamesWhatTheDoctorFailsInItsTemplate(t *testing.T) {
 	broken := thinkingJob(t, "{% if m.reasoning_content %}{{ m.reasoning_content }}</think>{% endif %}{{ m.content | replace('<think>', '') }}")
 	sum := ran(t, broken, "--out", newDir(t))
 	assert.Contains(t, textsOf(sum, notice.TemplateFails), "fails a test of `focus doctor`")
-}
-
-func TestAResumedRunOfTheLastReleaseKeepsItsHistoryAndIsTold(t *testing.T) {
-	file := thinkingJob(t, "{{ m.content }}")
-	first, killed := newDir(t), t.TempDir()
-	ran(t, file, "--out", first)
-	about, err := rundir.Read(first)
-	require.NoError(t, err)
-	about.Rules = rundir.RulesOfClosedLists - 1
-	text, err := json.Marshal(about)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
-	sum := ran(t, file, "--out", killed, "--resume")
-	assert.Contains(t, textsOf(sum, notice.TemplateFails), "but no <think> before it")
 }
 
 func TestAnUnusableResponseTemplateIsNamed(t *testing.T) {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,11 +10,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/fault/notice"
 )
 
-func TestOnlyANewRunReadsTheResponseTemplateOfItsTokenizer(t *testing.T) {
+func TestARunReadsTheResponseTemplateOfItsTokenizer(t *testing.T) {
 	const spec = `{"start_anchor": "<|im_start|>assistant\n", "fields": {"content": {"close": "[over]"}}}`
 	const template = "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}{% if m.role == 'assistant' %}[over]{% endif %}<|im_end|>\n{% endfor %}" +
 		"{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
@@ -24,21 +22,12 @@ func TestOnlyANewRunReadsTheResponseTemplateOfItsTokenizer(t *testing.T) {
 	})
 	require.NoError(t, os.WriteFile(filepath.Join(model, "chat_template.jinja"), []byte(template), 0o600))
 	file := tinyJob(t, model)
-	first, killed := newDir(t), t.TempDir()
-	assert.False(t, slices.ContainsFunc(ran(t, file, "--out", first).Notices, isMisread))
+	assert.False(t, slices.ContainsFunc(ran(t, file, "--out", newDir(t)).Notices, isMisread))
 	ran(t, markedJob(t), "--out", newDir(t), "--set", "policy.response_template="+spec)
 
 	code, _, errs := focus(t, "run", file, "--out", newDir(t), "--set", "policy.response_template={}")
 	assert.Equal(t, ExitRefused, code)
 	assert.Contains(t, errs, `bird.[over]"`)
-
-	about, err := rundir.Read(first)
-	require.NoError(t, err)
-	about.Rules = rundir.RulesOfPlainLoops - 1
-	text, err := json.Marshal(about)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
-	assert.True(t, slices.ContainsFunc(ran(t, file, "--out", killed, "--resume").Notices, isMisread), "the run keeps the parser text")
 }
 
 func TestAResponseTemplateBesideANamedParserGetsAWarning(t *testing.T) {

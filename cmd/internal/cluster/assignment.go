@@ -28,10 +28,8 @@ type Assignment struct {
 	// NoValue says that the owner has left out the value model, as an evaluation does.
 	NoValue bool
 	// Rules and Trainer are copied from the coordinator's [job.Plan].
-	Rules int
-	// EarlierRewards and EarlierEpisodes are copied from the [job.Plan].
-	EarlierRewards, EarlierEpisodes bool
-	Trainer                         string
+	Rules   int
+	Trainer string
 	// WorkDir is the working directory of the owner.
 	WorkDir string
 }
@@ -39,8 +37,6 @@ type Assignment struct {
 func assignmentOf(l *job.Live, m python.Machine) (a Assignment, err error) {
 	p := l.Plan
 	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Rules: p.Rules, Trainer: p.Trainer}
-	a.EarlierRewards = p.EarlierRewards
-	a.EarlierEpisodes = p.EarlierEpisodes
 	a.Part, err = l.Part()
 	if err != nil {
 		return a, err
@@ -117,8 +113,6 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	p.Notice = at.Notice
 	p.Warnings.Forward(at.Warnings)
 	p.Rules = a.Rules
-	p.EarlierRewards = a.EarlierRewards
-	p.EarlierEpisodes = a.EarlierEpisodes
 	p.Trainer = a.Trainer
 	if a.NoValue {
 		p.Config.Value = config.Section{}

@@ -75,11 +75,6 @@ type Config struct {
 	DropBy string
 	// OnlyDistill says that advantages come from the teachers alone.
 	OnlyDistill bool
-	// UnscoredKeepLoss keeps the loss mask on the turns that only a branch without a reward has, as runs
-	// of earlier releases do.
-	UnscoredKeepLoss bool
-	// FailedLeaveWeight gives the weight of a failed branch to its siblings, as runs of earlier releases do.
-	FailedLeaveWeight bool
 	// Verify returns an error if the user's context manager, search or estimator may have spoiled the group of a task.
 	// It can be nil, and is called from any goroutine.
 	Verify func(context.Context, rollout.Task) error

@@ -16,7 +16,7 @@ type estimator func(agent string, numbers credit.Tree) (*credit.Credit, error)
 func (e *engine) withAdvantages(s *source, t *search.Tree, found findings, estimate estimator) (dataset.Tree, error) {
 	c := group.Converter{
 		Estimate: estimate, Seed: string(e.Seed), Planned: s.RootWeight.of(t, e.ComparesHints),
-		Judged: s.Judged(), ComparesHints: e.ComparesHints, UnscoredKeepLoss: e.UnscoredKeepLoss, FailedLeaveWeight: e.FailedLeaveWeight,
+		Judged: s.Judged(), ComparesHints: e.ComparesHints,
 	}
 	if e.Fold != nil {
 		c.FoldRules = group.FoldRules(*e.Fold)

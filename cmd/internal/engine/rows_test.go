@@ -533,13 +533,9 @@ func TestTheBestRewardSaysWhetherATaskIsSolved(t *testing.T) {
 
 func TestABranchWithoutARewardHasNoLossOfItsOwn(t *testing.T) {
 	fork := tree{root(reply), from(1, unscored), from(1, end(1)), lost}
-	older := func(j *job) { j.config.UnscoredKeepLoss = true }
-	inherits := func(j *job) { j.config.FailedLeaveWeight = true }
 	checkRows(t, []rowsCase{
 		// The root weighs 3. The trunk gets half of that, and its failed branch takes half of the trunk's.
 		{"it trains the shared turn", fork, nil, rows{"none: +0.5*0.75 _", "1: _ +0.5*0.75", "0: -0.5*1.5"}},
-		{"a run of 0.7.0", fork, settings{inherits}, rows{"none: +0.5 _", "1: _ +0.5", "0: -0.5"}},
-		{"an older run", fork, settings{older, inherits}, rows{"none: +0.5 +0*0", "1: _ +0.5", "0: -0.5"}},
 		{
 			"several edges",
 			tree{root(reply), from(1, end(1)), from(1, reply), from(3, broke), lost},

@@ -93,7 +93,6 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 	f.RootWeights = l.Sources.rootWeights(p.rootWeights)
 	if p.reused != nil {
 		f.Reused = p.reused.run.RunID
-		f.ReusedOnlyReplies = true
 		f.ReusedDir, err = filepath.Abs(p.reused.dir)
 		if err != nil {
 			return err

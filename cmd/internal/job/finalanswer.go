@@ -28,14 +28,14 @@ func (s *Source) ignoresFinalTurn() bool {
 func (p *Plan) wantsFinalTurn() bool {
 	c := p.Config
 	switch {
-	case p.Legacy().AlwaysFinalTurn, c.Agent.FinalAnswer != nil, c.Agent.FinalInstruction != "":
+	case c.Agent.FinalAnswer != nil, c.Agent.FinalInstruction != "":
 		return true
 	case c.Teacher.Given(), c.Value.Given(), c.Player.Given():
 		return true
 	case c.Tasks.Start.On():
 		return true // a solved conversation may end with that turn
 	}
-	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !p.isOutcome(s) && p.shapesRollouts(s) })
+	return slices.ContainsFunc(c.Reward, func(s config.Section) bool { return !p.isOutcome(s) && p.hasWeight(s) })
 }
 
 // addsFinalTurns reports whether a source of the job asks for a final answer, although the same source of a reused run
@@ -45,7 +45,6 @@ func (ss Sources) addsFinalTurns(r *Registry, run rundir.File) bool {
 	if err != nil {
 		return false // a stored job that cannot be parsed differs in other keys too
 	}
-	old.Rules = run.Rules
 	return slices.ContainsFunc(ss, func(s *Source) bool {
 		dropped := func(p *Plan) bool { return p.Source == s.Plan.Source && !p.wantsFinalTurn() }
 		return s.ignoresFinalTurn() && s.Plan.wantsFinalTurn() && slices.ContainsFunc(old.Sources(), dropped)

@@ -72,7 +72,6 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.python.Notice = p.notices()
 	l.python.SetNoText = true
 	l.python.Staged = true
-	l.python.Legacy = p.Legacy()
 	l.python.Modules = method.ModuleTexts()
 	l.python.Outages = p.Config.Outages
 	l.closers.add(l.python.Close)
@@ -86,7 +85,6 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	}
 	l.methods = &method.Job{Python: l.python, Seed: p.Config.Seed, Notice: p.notices(), Reuses: p.reused != nil, ReusesDecisions: p.reusesDecisions()}
 	l.closers.add(l.methods.Close)
-	l.methods.Legacy = p.Legacy()
 	p.Mode.prepare(l)
 	l.sandboxes.Hide(p.file, p.Config.Output.Dir)
 	l.sandboxes.Elsewhere = p.hasWorkers()
@@ -233,10 +231,8 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		OnlyDistill:    l.Algorithm.Estimate.distill.Only,
 		Verify:         l.methods.Verify,
 
-		ComparesHints:     method.ComparesHints(l.Algorithm.Estimate.Method),
-		CreditsMistakes:   l.Algorithm.Estimate.readsMistakes(),
-		UnscoredKeepLoss:  l.Plan.Legacy().UnscoredKeepLoss,
-		FailedLeaveWeight: l.Plan.Legacy().FailedLeaveWeight,
+		ComparesHints:   method.ComparesHints(l.Algorithm.Estimate.Method),
+		CreditsMistakes: l.Algorithm.Estimate.readsMistakes(),
 	}
 	if l.Plan.Caller != nil {
 		c.IsCallerStopped = func() bool { return child.IsStopped(os.Getppid()) }

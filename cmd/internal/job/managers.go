@@ -95,20 +95,14 @@ func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 // every decision. A nil result leaves the rule to the agent.
 func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollout.BranchPoints, error) {
 	written, _ := config.LongForm(&p.registry.Strategies, p.Config.Search)["branch_points"].(string)
-	// Earlier releases ignored branch points that were set in Go, and their runs keep that. A job made of Go values is
-	// exempt: it is never resumed, and has earlier rules only because it reuses replies.
-	ignoresGo := p.Legacy().GoBranchPointsIgnored && !p.borrowedShapesRequests() && written == "" && s.Inner()
-	if s.BranchPoints != nil && !ignoresGo {
+	if s.BranchPoints != nil {
 		return s.BranchPoints, nil
 	}
-	inPython, err := method.BranchPointsOf(manager)
-	if err != nil {
+	if err := method.CheckBranchPoints(manager); err != nil {
 		return nil, p.Config.underContext(err)
 	}
 	points, chosen := contexts.BranchPointsOf(manager)
 	switch {
-	case ignoresGo:
-		return cmp.Or[rollout.BranchPoints](inPython, rollout.EveryDecision{}), nil
 	case chosen:
 		return points, nil
 	case written == "" && s.Inner():

@@ -18,8 +18,6 @@ func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMe
 	if err != nil {
 		return nil, err
 	}
-	p.Rules = run.Rules
-	p.EarlierRewards = run.EarlierRewards()
 	l, d := p.newLive(ctx)
 	defer func() { err = errors.Join(err, l.Close()) }()
 	if err := l.addSource(p, d); err != nil {

@@ -17,7 +17,6 @@ import (
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
-	"focus/internal/resume/legacy"
 	"focus/internal/resume/runseed"
 	"focus/policy"
 	"focus/rollout"
@@ -45,12 +44,6 @@ type Plan struct {
 	// Rules numbers the defaults that decide prompts and rewards. It is [rundir.Rules], and can be lower if an earlier
 	// release began the run that is resumed or reused.
 	Rules int
-	// EarlierRewards says that a resumed or replayed run calls reward functions as an earlier release did; see
-	// [rundir.File.EarlierRewards].
-	EarlierRewards bool
-	// EarlierEpisodes says that a resumed or replayed run builds episodes as an earlier release did; see
-	// [rundir.File.EarlierEpisodes].
-	EarlierEpisodes bool
 	// Source is the name of the source that this plan describes, if the plan comes from [Plan.Sources] of a mixture.
 	// Otherwise it is empty.
 	Source string
@@ -90,9 +83,6 @@ type Plan struct {
 	// fixedVariables says that resuming is refused if the user's Python objects read variables whose values have
 	// changed since the run began. Otherwise such a change gives only a warning.
 	fixedVariables bool
-	// keepsReusedDecisions says that an older release began this resumed run, and took from a reused run not only the
-	// model's replies but also the answers of user-written methods and value models.
-	keepsReusedDecisions bool
 	// rootWeights has the weight of the trees of each source, as far as a run that has begun has fixed it. The key is
 	// the name of the source.
 	rootWeights map[string]rundir.RootWeight
@@ -248,9 +238,4 @@ func (p *Plan) seed() engine.Seed { return runseed.Of(p.Config.Seed) }
 // Out returns the folder of the run: the value of the flag --out, or else output.dir of the job.
 func (p *Plan) Out(flag string) string {
 	return cmp.Or(flag, strings.TrimRight(p.Config.Output.Dir, "/"))
-}
-
-// Legacy returns the behaviours of earlier releases that the run keeps.
-func (p *Plan) Legacy() legacy.Behaviors {
-	return rundir.Legacy(p.Rules, p.EarlierRewards, p.EarlierEpisodes)
 }

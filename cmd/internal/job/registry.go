@@ -13,7 +13,6 @@ import (
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/config"
-	"focus/internal/resume/legacy"
 	"focus/internal/sandbox"
 	"focus/parser"
 	"focus/policy"
@@ -30,9 +29,8 @@ type Deps struct {
 	Run  rollout.RunID
 	// Branches says that rollouts branch in the middle.
 	Branches bool
-	// Folds says that the context manager rewrites conversations. Earlier and StepRewardsOnly are those of
-	// [python.World], by [Plan].Rules. They are set only for an environment.
-	Folds, Earlier, StepRewardsOnly bool
+	// Folds says that the context manager rewrites conversations. It is set only for an environment.
+	Folds bool
 	// Starts says that the rollouts of a group may share given turns. It is set only for an environment.
 	Starts bool
 	// Rewards says that the job has rewards of its own, and Driven is [Plan.Driven]. They too are set only for an environment.
@@ -70,14 +68,6 @@ func MethodsOf(d Deps) *method.Job {
 		return nil
 	}
 	return d.live.methods
-}
-
-// LegacyOf returns the behaviours of earlier releases that the run keeps.
-func LegacyOf(d Deps) legacy.Behaviors {
-	if d.live == nil {
-		return legacy.Behaviors{}
-	}
-	return d.live.Plan.Legacy()
 }
 
 // Estimator turns the rewards of a task's tree into advantages; see package credit.

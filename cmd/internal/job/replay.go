@@ -40,9 +40,7 @@ func PlanReplay(r *Registry, dir string, set ...string) (*Plan, error) {
 	}
 	p.reused.replay = true
 	p.Rules = p.reused.run.Rules
-	p.keepRootWeights(p.reused.run)
-	p.EarlierRewards = p.reused.run.EarlierRewards()
-	p.EarlierEpisodes = p.reused.run.EarlierEpisodes()
+	p.rootWeights = p.reused.run.RootWeights
 	// Failed rollouts are shown too, so the job neither gives up nor waits for a server.
 	p.Config.Run.GiveUpAfter = -1
 	p.Config.Run.OutageWait = -1

@@ -54,10 +54,8 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	p.resumed = dir
 	p.Rules = old.Rules
 	p.predecessors = old.Predecessors
-	p.keepRootWeights(old)
-	p.EarlierRewards = old.EarlierRewards()
-	p.EarlierEpisodes = old.EarlierEpisodes()
-	p.keepsReusedDecisions = old.Reused != "" && !old.ReusedOnlyReplies
+	// The weights are not computed again, because a search that asks a service could grow another made-up tree.
+	p.rootWeights = old.RootWeights
 	// The run of a trainer is never complete, because the trainer can ask for more.
 	if old.Driven {
 		return nil, p.reuseAgain(dir, old)

@@ -62,8 +62,6 @@ func (p *Plan) Reuse(dir, out string) error {
 	if r.header, err = replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err != nil {
 		return fmt.Errorf("reuse %s: the run has no replies to use: %w", dir, err)
 	}
-	// Its replies answer only the prompts as it has rendered them, and its logged results only its ids of calls.
-	p.Rules = min(p.Rules, max(old.Rules, rundir.RulesOfTaskPrompts-1))
 	p.reused = r
 	return nil
 }
@@ -81,9 +79,9 @@ func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 }
 
 // reusesDecisions reports whether methods and value models are answered from the other run too. A replay must show
-// that very run, and a resumed run keeps the rules that it began with.
+// that very run.
 func (p *Plan) reusesDecisions() bool {
-	return p.reused != nil && (p.reused.replay || p.keepsReusedDecisions)
+	return p.reused != nil && p.reused.replay
 }
 
 // afterReplies matches the keys that do not change what the model is asked. The tokenizer is compared by its hash.
@@ -179,9 +177,6 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 		text = "the model is asked for the replies that are missing there: " + strings.Join(r.news, "; ")
 	} else if missing != nil {
 		text += ", so it starts without a server"
-	}
-	if l.Plan.Rules < rundir.Rules && !l.Plan.EarlierRewards {
-		text += ". Requests and environments keep the rules of the older release that began that run; reward functions follow the present rules"
 	}
 	_, err := fmt.Fprintf(notice, "reuse %s: %s\n", r.dir, text)
 	return err

@@ -96,16 +96,3 @@ func (ss Sources) rootWeights(stored map[string]rundir.RootWeight) map[string]ru
 	maps.Copy(all, stored)
 	return all
 }
-
-// keepRootWeights takes the weights of the trees from a run that has begun. They are not computed again, because a
-// search that asks a service could grow another made-up tree this time.
-func (p *Plan) keepRootWeights(run rundir.File) {
-	p.rootWeights = run.RootWeights
-	if run.RootWeights != nil {
-		return
-	}
-	p.rootWeights = map[string]rundir.RootWeight{}
-	for _, s := range p.Sources() {
-		p.rootWeights[s.Source] = rundir.RootWeight{} // a run of an earlier release weighs each tree by its own rollouts
-	}
-}

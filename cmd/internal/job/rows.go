@@ -111,7 +111,7 @@ func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 	if s.Plan.Config.Tasks.Path == nil && !can.WritesPrompt {
 		return nil
 	}
-	writesPrompt := can.Task != nil || can.List != nil || can.WritesPrompt && s.Plan.promptIsOptional()
+	writesPrompt := can.Task != nil || can.List != nil || can.WritesPrompt
 	if len(t.Messages) == 0 && !writesPrompt {
 		return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none: name the column with the question in tasks.columns.prompt", t.Origin, t.ID)
 	}

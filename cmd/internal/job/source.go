@@ -62,9 +62,6 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	s := &Source{Plan: p, teacherKeys: p.teacherKeys()}
 	manager, errContext := p.buildManager(d)
 	d.Folds = errContext == nil && contexts.Manages(manager)
-	old := l.Plan.Legacy()
-	d.Earlier = old.CloseIsTool
-	d.StepRewardsOnly = old.StepRewardsOnly
 	d.Rewards = len(c.Reward) > 0
 	d.Driven = p.Driven()
 	d.TasksWanted = p.tasksWanted()
@@ -80,15 +77,9 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	s.agent = agent.Config{
 		Env: s.Env, Context: manager, Sampling: c.Sampling.params(), Arrays: c.arrays(), Seed: c.Seed,
 		BranchPoints:  points,
-		UniqueCallIDs: !old.RepeatedCallIDs, ForceFolds: l.Plan.ForcesFolds, EnvIgnoresSegments: KindOf(&r.Envs, c.Env).Needs != nil,
-		Legacy: old,
+		UniqueCallIDs: true, ForceFolds: l.Plan.ForcesFolds, EnvIgnoresSegments: KindOf(&r.Envs, c.Env).Needs != nil,
 	}
 	c.Agent.copyTo(&s.agent)
-	// In a run that began before rundir.RulesOfGames, games get a turn for a final answer too. Setting an instruction
-	// keeps that turn, so that all rollouts of the run follow one rule.
-	if old.GamesGetFinalTurn {
-		s.agent.FinalInstruction = cmp.Or(s.agent.FinalInstruction, agent.DefaultFinalInstruction)
-	}
 	if c.Parser.Given() {
 		s.agent.Parser, errParser = r.Parsers.Build(d, c.Parser)
 	}
@@ -150,7 +141,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	from.Manager = traceOf(from.agent.Context)
 	can := from.Env.Abilities()
 	from.HasTools = len(can.Tools) > 0
-	from.MultiTurn = !p.Legacy().LoneReplyIsText && (from.HasTools || can.Moves && !can.OneMove)
+	from.MultiTurn = from.HasTools || can.Moves && !can.OneMove
 	// A program may return the reward itself.
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
 		return p.missingReward()

@@ -122,10 +122,6 @@ func (t Tasks) withSystem(can env.Abilities, task rollout.Task) rollout.Task {
 	return task
 }
 
-// promptIsOptional reports whether a row may lack a prompt if the environment writes one. That is not so in a run of an
-// earlier release, which may have skipped such rows.
-func (p *Plan) promptIsOptional() bool { return !p.Legacy().PromptRequired }
-
 // hubDataset matches a name as load_dataset takes it, such as openai/gsm8k.
 var hubDataset = regexp.MustCompile(`^\w[\w.-]*/[\w-]+$`)
 
@@ -146,7 +142,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.notices(),
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.Terminal, Code: kinds.Code,
 		DownloadPictures: t.DownloadPictures, PictureFolder: cmp.Or(t.PictureFolder, p.PictureFolder),
-		PromptOptional: kinds.WritesPrompt && p.promptIsOptional(),
+		PromptOptional: kinds.WritesPrompt,
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(t.Path) == 1 && hubDataset.MatchString(t.Path[0]):
@@ -227,11 +223,10 @@ func (p *Plan) checkCount(from string, have int) error {
 	return nil
 }
 
-// tasksWanted returns how many tasks of its own an environment must have for this job, or 0 if any number will do. An
-// evaluation of an earlier release may have got fewer tasks than it asked for, and must resume with them.
+// tasksWanted returns how many tasks of its own an environment must have for this job, or 0 if any number will do.
 func (p *Plan) tasksWanted() int {
 	t := p.Config.Tasks
-	if t.Count == 0 || p.Legacy().FewerTasksAllowed {
+	if t.Count == 0 {
 		return 0
 	}
 	return t.Offset + t.Count

@@ -23,11 +23,6 @@ const kwargsColumn = "chat_template_kwargs"
 // is open, it only checks that the row's variables are well formed.
 func (s *Source) withTemplate(t rollout.Task) (rollout.Task, error) {
 	values, err := kwargsOfRow(t)
-	if s.Plan.Legacy().PlainTaskPrompts {
-		s.warnOfEarlierPrompts(t, values)
-		t.PlainTags = true
-		values, err = nil, nil
-	}
 	if err != nil || s.model == nil || len(values)+len(s.kwargs) == 0 {
 		return t, err
 	}
@@ -75,21 +70,6 @@ func kwargsOfRow(t rollout.Task) (map[string]json.RawMessage, error) {
 	}
 	maps.DeleteFunc(values, func(_ string, v json.RawMessage) bool { return string(v) == "null" })
 	return values, nil
-}
-
-// warnOfEarlierPrompts warns if a task keeps the prompts of the earlier release that began the run, and a new run would
-// give it other prompts.
-func (s *Source) warnOfEarlierPrompts(t rollout.Task, values map[string]json.RawMessage) {
-	if s.model == nil {
-		return
-	}
-	const kept = "%s: the run keeps the prompts of the earlier release that began it, so %s. For the ids of transformers, start a new run without its replies"
-	if len(values) > 0 {
-		s.Plan.Warnings.WarnAbout(notice.TaskGuess, kwargsColumn, fmt.Sprintf(kept, t.Origin, "the column "+kwargsColumn+" has no effect"))
-	}
-	if s.model.hasTags(t) {
-		s.Plan.Warnings.WarnAbout(notice.TaskGuess, "policy.tokens", fmt.Sprintf(kept, t.Origin, "the tags in this prompt are plain text, as with `policy.tokens: safe`"))
-	}
 }
 
 // openTemplate gives a source the probed policy, and refuses variables in tasks.chat_template_kwargs that the policy's
@@ -142,28 +122,6 @@ func (m *taskModel) of(t rollout.Task) (policy.Policy, error) {
 		}
 	}
 	return m.policy, nil
-}
-
-// hasTags reports whether the messages of a task contain tags, such as <think>, that the policy would tokenize
-// differently from plain text.
-func (m *taskModel) hasTags(t rollout.Task) bool {
-	if m.can.ForTask == nil {
-		return false
-	}
-	// The images are left out, because their token ids would need the server.
-	texts := slices.Clone(t.Messages)
-	for i := range texts {
-		texts[i].Pictures = nil
-	}
-	own, _ := m.can.ForTask(m.policy, rollout.Task{Messages: texts}) // ForTask refuses only template variables, and this task has none
-	if own == nil {
-		return false
-	}
-	// The ids are compared because an added token can have the same id as its plain text, as Gemma's line break has. An
-	// error in rendering is left to the rollout, which reports it.
-	with, _ := own.Prepare(texts, nil)
-	without, _ := m.policy.Prepare(texts, nil)
-	return !slices.Equal(with.Tokens.Slice(), without.Tokens.Slice())
 }
 
 // whyUnknown says why a task cannot set a variable of the chat template. The result is empty if it can.

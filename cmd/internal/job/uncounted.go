@@ -19,16 +19,10 @@ func (p *Plan) hasWeight(reward config.Section) bool {
 	return !ok || keys.HasWeight()
 }
 
-// shapesRollouts reports whether a reward may ask for a final answer or for longer replies. A reward of weight 0 may
-// not, except in a run of an earlier release and in a run that reuses the replies of such a run.
-func (p *Plan) shapesRollouts(reward config.Section) bool {
-	return p.hasWeight(reward) || p.Legacy().ObserversShapeRollouts
-}
-
 // isUncounted reports whether a reward of the source is only recorded, and has no effect on whether and how a rollout
-// is scored. A new run follows the present rule for this, also if it reuses the replies of an earlier release.
+// is scored.
 func (s *Source) isUncounted(reward config.Section) bool {
-	return !s.Plan.hasWeight(reward) && !s.Plan.Legacy().ObserversCount && s.isScoredWithoutObservers()
+	return !s.Plan.hasWeight(reward) && s.isScoredWithoutObservers()
 }
 
 // isScoredWithoutObservers reports whether anything would score a rollout if the rewards of weight 0 were removed. If
@@ -53,10 +47,10 @@ func (p *Plan) isOutcome(reward config.Section) bool {
 
 // withoutObserverLimits removes the default of agent.max_tokens that a reward of weight 0 asks for, because longer
 // replies would change the other rewards. The default stays if the source has no environment, no agent program and no
-// reward with a weight, or if the run follows the rules of an earlier release.
+// reward with a weight.
 func (p *Plan) withoutObserverLimits(reward config.Section, n Needs) Needs {
 	hasOthers := p.Config.hasEnv() || p.hasProgram() || slices.ContainsFunc(p.Config.Reward, p.hasWeight)
-	if hasOthers && !p.shapesRollouts(reward) {
+	if hasOthers && !p.hasWeight(reward) {
 		n.MaxTokens = 0
 	}
 	return n

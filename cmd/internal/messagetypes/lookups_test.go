@@ -60,8 +60,3 @@ func TestTheMethodsLookOnlyForKeysThatGoWrites(t *testing.T) {
 	}
 	assert.Empty(t, missing(lookupsIn(t, worker+"/methods", `given|answer|news|start|change|node`), known))
 }
-
-func TestTheWorkerKeepsOnlyBehaviorsThatGoSends(t *testing.T) {
-	sent := allKeys(classesOf(t, workerStub())["Behaviors"])
-	assert.Empty(t, missing(matchesIn(t, worker+"/runtime/behaviors.py", `(?m)^    (\w+) = False`), sent))
-}

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/messagetypes/testdata/fixture"
-	"focus/internal/resume/legacy"
 	"focus/internal/turn/outline"
 	"focus/rollout"
 )
@@ -165,11 +164,10 @@ func requiredKeys(c *class) (names []string) {
 
 func TestTheTypesFitWhatGoWrites(t *testing.T) {
 	for goName, value := range map[string]any{
-		fixtures + "Message":               &fixture.Message{},
-		"rollout.Message":                  &rollout.Message{},
-		"rollout.ScoreResult":              &rollout.ScoreResult{},
-		"internal/turn/outline.Ended":      &outline.Ended{},
-		"internal/resume/legacy.Behaviors": &legacy.Behaviors{},
+		fixtures + "Message":          &fixture.Message{},
+		"rollout.Message":             &rollout.Message{},
+		"rollout.ScoreResult":         &rollout.ScoreResult{},
+		"internal/turn/outline.Ended": &outline.Ended{},
 	} {
 		t.Run(goName, func(t *testing.T) {
 			all := classesOf(t, stubOf(goName, goWrites))

@@ -3,8 +3,6 @@ package training
 import (
 	"bytes"
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -70,24 +68,5 @@ func TestTheJobsOwnTasksShareOneCounterWithTheTrainersRows(t *testing.T) {
 		require.ElementsMatch(t, []int{second + 3, second + 4}, drawsIn(t, take(t, s, 2)), "the draws of release 0.7.0")
 		// A row of the trainer can have the id of one of these tasks, so it must not get the draw of that task.
 		require.Equal(t, map[string][]int{"a": {second + 4, second + 5}, "b": {second + 5, second + 6}}, drawsOf(t, s, "a", "b"))
-	})
-}
-
-func TestARunOfAnEarlierReleaseKeepsOneCounter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const second = 1 << 36
-		dir := t.TempDir()
-		s, end := start(t, newModel(), dir, 0, twoSources...)
-		drawsOf(t, s, "a")
-		end()
-		about, err := rundir.Read(dir)
-		require.NoError(t, err)
-		about.Rules = rundir.RulesOfClosedLists - 1
-		text, err := json.Marshal(about)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, rundir.RunName), text, 0o600))
-
-		s, _ = start(t, newModel(), dir, 0, twoSources...)
-		require.Equal(t, map[string][]int{"a": {second + 1, second + 2}, "b": {second + 3, second + 4}}, drawsOf(t, s, "a", "b"))
 	})
 }

@@ -25,7 +25,7 @@ func (s *Session) newDraw(g *group) int {
 	source := g.task.Source
 	if g.call == nil {
 		source = s.run.Sources[g.Source].Plan.Source
-	} else if !s.run.Plan.Legacy().SourcesShareDraws {
+	} else {
 		// A trainer sends the rows of its sources at the same time. If they shared one counter, the order of their
 		// arrival would decide their seeds.
 		number = s.lastDraws[source] + 1

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from ..runtime.behaviors import Legacy
 from .forms import warn
 
 if TYPE_CHECKING:
@@ -15,8 +14,6 @@ if TYPE_CHECKING:
 
 def lacks(sent: Frame | Sample, name: str) -> bool:
     """Says whether the row of a frame or a sample lacks a column. The row still has None for it if other rows have it."""
-    if Legacy.null_replaces_default:
-        return False
     return name in sent.get("absent", ()) or name not in (sent.get("row") or ())
 
 

@@ -12,7 +12,6 @@ import functools
 import numbers
 import reprlib
 
-from ..runtime.behaviors import Legacy
 from ..runtime.blame import JobError
 from ..runtime.calls import FRAME, Unsupported
 from .values import SCALARS, native
@@ -87,8 +86,8 @@ def listed_flag(value: object) -> bool | None:
 
 def as_flag(function: object, place: str, value: object) -> bool:
     """Returns a flag, such as the one that ends an episode."""
-    if type(value) is bool or Legacy.any_value_converts:
-        return bool(value)
+    if type(value) is bool:
+        return value
     flag = listed_flag(value)
     if flag is not None:
         return flag

@@ -7,7 +7,6 @@ import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from ..runtime.behaviors import Legacy
 from ..runtime.calls import Unsupported
 from .forms import converted, is_data, listed_text, printed, refusal, shown
 from .pictures import MEDIA_BLOCKS, PICTURE_BLOCKS, TEXT_BLOCKS, has_picture, parts_of
@@ -88,8 +87,6 @@ def messages_in(value: object) -> list[Message] | None:
     """Reads one message, or a list or a tuple of messages. It returns None for any other form."""
     if is_chat(value):
         return value
-    if Legacy.any_value_converts:
-        return None
     items = value if isinstance(value, (list, tuple)) else [value]
     messages = [message for item in items if (message := message_of(item)) and not has_more(item)]
     return messages if len(messages) == len(items) else None
@@ -139,8 +136,6 @@ def observation_for_wire(function: object, observation: object) -> Any:
     """Returns the messages that the observation of a step stands for."""
     if type(observation) is str:  # the usual case needs no search for pictures
         return [{"role": "user", "content": observation}]
-    if Legacy.any_value_converts and not is_chat(observation) and not has_picture(observation):
-        return [{"role": "user", "content": str(observation)}]
     messages = [] if observation is None else messages_in(observation)
     if messages == [] and observation is not None:  # it can mean no messages, but also an empty hand
         text = printed(function, OBSERVATION, observation, 'For no observation, return ""')
@@ -167,7 +162,7 @@ def result_content(tool: object, result: object) -> object:
     messages = messages_in(result) or []
     # A tool that reads mail or a log can return dicts that only look like messages. TRL prints those.
     is_dict = isinstance(result[0] if messages and isinstance(result, (list, tuple)) else result, Mapping)
-    if len(messages) == 1 and (messages[0]["role"] == "tool" or not is_dict) and not Legacy.any_value_converts:
+    if len(messages) == 1 and (messages[0]["role"] == "tool" or not is_dict):
         return messages[0].get("content") or ""
     if is_step(result):
         advice = "Only `step` returns a reward and an end flag. In a tool, set self.done, and define get_reward"
@@ -208,7 +203,7 @@ def message_for_wire(function: object, message: Message) -> Message:
     out = {key: value for key, value in message.items() if key not in ("pictures", "parts")}
     if isinstance(out.get("role"), enum.Enum):
         out["role"] = role_of(out["role"])
-    if out.get("tool_calls") and not Legacy.any_value_converts:
+    if out.get("tool_calls"):
         out["tool_calls"] = [call_for_wire(function, call) for call in listed(out["tool_calls"])]
     content = message.get("content")
     if type(content) is str or content is None:

@@ -10,7 +10,6 @@ import sys
 import traceback
 from typing import TYPE_CHECKING, Any, Literal
 
-from ..runtime.behaviors import Legacy
 from ..runtime.blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
 from ..runtime.calls import FRAME, Limit, Unsupported
 from ..runtime.files import FOLDERS, short
@@ -107,8 +106,6 @@ def as_number(function: object, value: Any) -> float | None:
 
 
 def number_in(value: Any) -> Any:
-    if Legacy.any_value_converts:
-        return value.item() if hasattr(value, "item") else value
     item: Any = only_item(value)
     if isinstance(item, (str, bytes)) and isinstance(value, (list, tuple)):
         raise TypeError  # no release has read ["0.5"] here, so no job needs it

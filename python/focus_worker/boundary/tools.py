@@ -4,24 +4,16 @@ import inspect
 import re
 import sys
 import textwrap
-import types
 import typing
 from collections.abc import Container
-from contextlib import suppress
 
-from ..runtime.behaviors import Legacy
-from .hints import UNIONS, hints_of, signature_of, union_of, variables_of, written_hints
+from .hints import UNIONS, hints_of, signature_of, union_of
 from .signatures import Signature
 
 
 def is_method(member: object) -> bool:
     """Says whether a member of a class can be a tool. Under functools.lru_cache, a method is no function."""
-    if (
-        callable(member)
-        and hasattr(member, "__get__")
-        and not inspect.ismethod(member)
-        and not Legacy.wrapped_methods_are_no_tools
-    ):
+    if callable(member) and hasattr(member, "__get__") and not inspect.ismethod(member):
         return inspect.isfunction(member) or inspect.isfunction(inspect.unwrap(member))
     return inspect.isfunction(member)
 
@@ -30,7 +22,7 @@ def self_names(kind: type, name: str) -> set[str]:
     """Returns the names that stand for the object in a method. Python fills the first parameter, whatever its name."""
     method = getattr(kind, name)
     is_static = isinstance(inspect.getattr_static(kind, name, None), staticmethod)
-    if is_static or not is_method(method) or Legacy.self_by_name:
+    if is_static or not is_method(method):
         return {"self"}
     first = list(signature_of(method).parameters.values())[:1]
     return {"self", *(one.name for one in first if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD))}
@@ -38,18 +30,13 @@ def self_names(kind: type, name: str) -> set[str]:
 
 def shown_hints(method: object) -> dict[str, object]:
     """Returns the hints from which the schema of a tool is made."""
-    if Legacy.hints_all_or_none:  # in the prompts of such a run, one unreadable hint has removed all types
-        try:
-            return typing.get_type_hints(method)
-        except Exception:  # noqa: BLE001 (a hint that this version of Python cannot read)
-            return {}
     # Before Python 3.11, a default of None makes a hint optional, also for transformers.
     return hints_of(method) if sys.version_info >= (3, 11) else parameter_hints(method)
 
 
 def parameter_hints(method: object) -> dict[str, object]:
     """Returns the types that the arguments of a tool can have. A default of None allows None."""
-    hints = earlier_hints(method) if Legacy.hints_all_or_none else hints_of(method)
+    hints = hints_of(method)
     parameters = signature_of(method).parameters if hints else {}
     return {
         name: union_of(hints[name], None) if one.default is None and is_type(hints[name]) else hints[name]
@@ -61,16 +48,6 @@ def parameter_hints(method: object) -> dict[str, object]:
 def is_type(hint: object) -> bool:
     """Says whether a hint can be part of a union. One such as `[str]` cannot."""
     return callable(hint) or typing.get_origin(hint) is not None
-
-
-def earlier_hints(method: object) -> dict[str, object]:
-    """Returns the hints that release 0.6.0 could read: it knew no alias, and no name that the module lacks."""
-    hints = {}
-    for name, hint in written_hints(method).items():
-        with suppress(Exception):
-            holder = types.SimpleNamespace(__annotations__={name: hint})
-            hints.update(typing.get_type_hints(holder, variables_of(method)))
-    return hints
 
 
 def tool_schema(name: str, method: object, hidden: Container[str]) -> dict[str, object]:

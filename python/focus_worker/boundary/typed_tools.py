@@ -7,7 +7,6 @@ import inspect
 from collections.abc import Awaitable, Callable, Collection
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from ..runtime.behaviors import Legacy
 from ..runtime.calls import FRAME, Unsupported
 from .hints import UNREAD, options_of, signature_of, written_hints
 from .pydantic_types import Adapter, BadArgument, Schema
@@ -68,7 +67,7 @@ class TypedTool:
         self.parameters: Schema = described["parameters"]
         self.schema: ToolSchema = {"name": name, "description": described["description"], "parameters": self.parameters}
         self.converters: dict[str, Callable[[object], object]] = {}
-        hints = {} if Legacy.untyped_tool_arguments else parameter_hints(function)
+        hints = parameter_hints(function)
         self.typed = [parameter for parameter in hints if parameter not in hidden and classes_in(hints[parameter])]
         for parameter, hint in hints.items():
             if parameter in self.typed:
@@ -76,7 +75,7 @@ class TypedTool:
             elif parameter not in hidden and UNREAD in options_of(hint):
                 why = f"focus cannot read {written_hints(function)[parameter]!r}"
                 self.warn(parameter, f"because {why}. Import or define its names at the top level of the module")
-        self.fields = {} if Legacy.untyped_tool_arguments else fields_of(function)
+        self.fields = fields_of(function)
         # To read a signature and to bind it take longer than a quick tool, so the last results are kept.
         self.last_function: object = None
         self.signature = inspect.Signature()

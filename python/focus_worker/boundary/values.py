@@ -6,8 +6,6 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from ..runtime.behaviors import Legacy
-
 TUPLE = "<focus: tuple>"  # the only key of the JSON object that stands for a tuple
 SCALARS = frozenset({str, int, float, bool, type(None)})
 
@@ -48,10 +46,10 @@ class StoredState:
             self.note_change(value, dict)
             return {self.as_key(key): self.as_json(inner) for key, inner in value.items()}
         # As a list, the position (1, 2) would equal no position in the next call.
-        if isinstance(value, tuple) and not Legacy.tuples_as_lists:
+        if isinstance(value, tuple):
             self.note_change(value, tuple)
             return {TUPLE: list(map(self.as_json, value))}
-        if isinstance(value, (list, tuple)):
+        if isinstance(value, list):
             self.note_change(value, list)
             return list(map(self.as_json, value))
         value = native(value)

@@ -12,7 +12,6 @@ from .. import PACKAGE
 from ..adapters.environments.base import Environment, packages_of, sample
 from ..adapters.environments.games import GAME, declares_text, gem_bases, role_of_step
 from ..adapters.environments.tools import WithTools
-from ..runtime.behaviors import Legacy
 from ..runtime.calls import Call, Limit, Unsupported
 from ..runtime.files import import_module, locate, read_tree, short
 from .object_environments import finish_object, parts_of_object
@@ -48,7 +47,7 @@ def kind_of(made: type) -> str | None:
         return None
     bases = packages_of(made)
     # A subclass whose `step` takes text, and not aviary's messages, is an ordinary game.
-    if "aviary" in bases and (declares_text(made) or Legacy.any_value_converts):
+    if "aviary" in bases and declares_text(made):
         bases.remove("aviary")
     other = "gymnasium" if role_of_step(made)[0] == GAME else "trl"
     return next((name for name in ADAPTERS if name in bases), other if hasattr(made, "reset") else None)
@@ -77,7 +76,7 @@ def text_for(environment: Environment, chosen: str) -> str:
     # The trainers of SkyRL and GEM pass all that was sampled, and text2sql gives -1 without <think>. The other
     # packages pass the `content` of a chat API. In TextArena, the first [move] of the reasoning would count.
     reads_all = environment.convention == "skyrl-gym" or gem_bases(environment.kind)
-    return chosen or ("reply" if reads_all and not Legacy.env_reads_answer_only else "answer")
+    return chosen or ("reply" if reads_all else "answer")
 
 
 async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:

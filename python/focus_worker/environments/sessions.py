@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 from ..adapters.environments.base import Environment, OpenAgain
 from ..boundary.messages import for_wire
 from ..boundary.results import text_of
-from ..runtime.behaviors import Legacy
 from ..runtime.blame import is_starved
 from ..runtime.calls import Call, Limit, Randomness, Scope
 from .shared import separate_copy
@@ -26,7 +25,7 @@ class Session:
     def __init__(self, environment: Environment, randomness: Randomness) -> None:
         self.environment, self.randomness = environment, randomness
         self.state: Any = None
-        self.scope = None if Legacy.no_session_scope else Scope()
+        self.scope = Scope()
         self.copied = False  # the session is a copy, or has been copied
         self.opening = self.closed = False
         self.settings: Mapping[str, object] = {}  # the keys of a frame, for a `close` that focus has not asked for
@@ -97,7 +96,7 @@ class Session:
         """Gives another session a deep copy of the state. If that cannot be done, it asks focus for a replay."""
         if why := self.why_not_copied():
             return {"replay": why}
-        variables = self.scope.variables() if self.scope else {}
+        variables = self.scope.variables()
         try:
             # They are copied together, because a context variable can refer to the object.
             other.state, *values = await self.call(frame).run(
@@ -108,9 +107,8 @@ class Session:
             if is_starved(error):
                 raise
             return {"replay": f"copy.deepcopy: {text_of(error)}"}
-        if other.scope:
-            for variable, value in zip(variables, values):
-                other.scope.context.run(variable.set, value)
+        for variable, value in zip(variables, values):
+            other.scope.context.run(variable.set, value)
         self.copied = other.copied = True
         return {}
 
@@ -124,5 +122,4 @@ class Session:
                 with watch or nullcontext():
                     await self.environment.release(self.call(frame), state)
             finally:
-                if self.scope:
-                    self.scope.end()
+                self.scope.end()

@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 
 from ..boundary.reward_texts import MESSAGES, TEXT
-from ..runtime.behaviors import Legacy
 from .bodies import BATCH, COMPLETION, forms_used, ignores
 
 
@@ -49,8 +48,6 @@ class FormInBody:
         hint is the form that the function declares. plug_in says that the function runs under its own trainer.
         """
         released = MESSAGES if self.mentions_messages else ""
-        if Legacy.rewards_ignore_hints:
-            return released
         # Release 0.5.0 read no hints, and many are wrong. `"<search>" in str(c)` has worked with `list[str]` and
         # messages. So a hint counts only if the code cannot work with the other form.
         if self.used == {hint}:

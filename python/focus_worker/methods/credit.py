@@ -95,13 +95,7 @@ class Group:
             self.nodes.append(TreeNode(number, parent, as_float(node["value"]), begin, say, hinted))
 
     def rollouts(self) -> list[Rollout]:
-        rollouts = [self.rollout(r) for r in self.given["rollouts"]]
-        if earlier := self.given.get("earlier"):
-            texts = earlier["texts"] or []
-            for rollout, r in zip(rollouts, earlier["rollouts"]):
-                rollout.messages = [json.loads(texts[at]) for at in r["messages"] or ()]
-                rollout.prompt = rollout.messages[: r["prompt"]]
-        return rollouts
+        return [self.rollout(r) for r in self.given["rollouts"]]
 
     def rollout(self, r: CreditEpisode) -> Rollout:
         messages = messages_in(r["outline"], lambda _: self.messages)

@@ -17,7 +17,6 @@ from ..boundary.messages import (
     result_content,
 )
 from ..boundary.pictures import has_picture
-from ..runtime.behaviors import Legacy
 from .dialogue import line_of, user_frame
 
 # OpenAI's client has these keys in each reply. They are empty unless the reply has such a part.
@@ -32,8 +31,8 @@ def warn_of_argument(call: str, name: str, value: object, advice: str) -> None:
 
 def flag_argument(call: str, name: str, value: object) -> bool:
     """Returns an argument that is a flag, such as `train`."""
-    if type(value) is bool or Legacy.any_value_converts:
-        return bool(value)
+    if type(value) is bool:
+        return value
     flag = listed_flag(value)
     if flag is not None:
         return flag
@@ -66,8 +65,8 @@ def tool_text(tool: object, result: object) -> str:
     """Returns what the model reads of the result of a manager's or a sub-agent's tool."""
     if result is None:
         return "Done."
-    if type(result) is str or Legacy.any_value_converts:
-        return str(result)
+    if type(result) is str:
+        return result
     if has_picture(result):
         return printed(tool, RESULT, result, "Only the tools of an environment can return images")
     # An empty list and records with a key `type` are data here, and no content blocks.

@@ -120,7 +120,6 @@ class CreditInput(TypedDict):
     rollouts: list[CreditEpisode]
     messages: TextTable
     segments: list[PlacedSegment] | None
-    earlier: NotRequired[EarlierCreditInput]
 
 # cmd/internal/job/method.creditNode, which Go writes.
 class CreditNode(TypedDict):

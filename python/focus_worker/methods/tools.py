@@ -19,7 +19,6 @@ from ..boundary.signatures import Signature
 from ..boundary.tools import SIMPLE_TYPES, type_schema
 from ..boundary.typed_tools import TypedTool
 from ..legacy.tools import json_use
-from ..runtime.behaviors import Legacy
 
 COLLECTIONS = (set, Iterable, Mapping, Sequence)  # the model can write values of these types, which get no schema
 
@@ -51,8 +50,6 @@ def own_parameters(method: object) -> list[str]:
     """Returns the parameters that get the manager's `c`: each one named `c` or `compaction`, or with the hint Compaction."""
     written, hints = written_hints(method), hints_of(method)
     names = [p for p in Signature.of(method).names if p in ("c", "compaction") or "Compaction" in str(written.get(p))]
-    if Legacy.compaction_by_name:
-        return names
     # A hint counts more than a name, so the model fills all of `solve(a: float, b: float, c: float)`.
     return [name for name in names if not is_for_model(hints.get(name))]
 

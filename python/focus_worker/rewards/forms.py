@@ -9,7 +9,6 @@ from collections.abc import Collection, Iterable, Sequence
 from ..boundary.hints import class_of, hint_of, layers_of, without_none
 from ..boundary.reward_texts import MESSAGES, TEXT
 from ..legacy.rewards import FormInBody
-from ..runtime.behaviors import Legacy
 from ..runtime.calls import Unsupported
 
 LISTS = (list, Sequence, Collection, Iterable)
@@ -90,8 +89,6 @@ class Form:
         """Tells the user why the function gets the given form against its type hint."""
         if self.used == {given}:
             return f"its code reads {WORDS[given]}. Write {self.hint_for(given)}"
-        if Legacy.rewards_ignore_hints:
-            return "this run was started by a release that read no hints"
         if self.plug_in:
             return f"the trainer passes that form. {self.choices(given)}"
         if self.used == {self.hint}:

@@ -10,7 +10,6 @@ from ..boundary.declarations import Guesses, bound_keywords
 from ..boundary.results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
 from ..boundary.reward_texts import MESSAGES, TEXT, Named
 from ..boundary.signatures import is_async
-from ..runtime.behaviors import Legacy
 from ..runtime.calls import Call, Unsupported
 from .arguments import Arguments
 from .conventions import convention_of
@@ -45,7 +44,7 @@ class Reward:
         self.names = convention.names
         self.form = form
         self.guesses = Guesses()
-        self.bound = set() if Legacy.reward_columns_replace_bound else bound_keywords(self.code.function)
+        self.bound = bound_keywords(self.code.function)
         self.keys = Keys(convention)
         self.truths = Truths(convention, self.bound)
         self.arguments = Arguments(convention, form, self.keys, self.truths)

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from ..adapters.rewards.base import Convention
 from ..boundary.reward_texts import Named, as_openai
-from ..runtime.behaviors import Legacy
 from ..runtime.reach import Reach
 
 if TYPE_CHECKING:
@@ -32,7 +31,7 @@ class Keys:
         self.in_file = {*names, *re.findall(r"'(\w+)'", code.source)}  # the parameters, and the words in quotes
         self.in_code: set[str] = set()  # the texts in all code that the function reaches, also in other modules
         self.reads_ids = convention.passes_ids or "_ids" in f"{code.signature}{code.source}"
-        if not Legacy.reward_keys_unread and (self.are_read or convention.passes_metadata):
+        if self.are_read or convention.passes_metadata:
             self.in_code = Reach(code.function, None).texts()
             # If the trainer offers token ids, only code that provably ignores them saves the work of sending them.
             self.reads_ids |= convention.offers_ids or bool(self.in_code & {"prompt_ids", "completion_ids"})

@@ -11,7 +11,6 @@ from unittest import mock
 from focus_worker import operations
 from focus_worker.boundary import provided
 from focus_worker.runtime import files
-from focus_worker.runtime.behaviors import NAMES, Legacy
 from focus_worker.runtime.calls import FRAME
 from focus_worker.runtime.objects import GIVEN
 
@@ -41,7 +40,6 @@ class Played(unittest.TestCase):
         self.enterContext(mock.patch("sys.path", [str(self.folder), *sys.path]))
         self.enterContext(mock.patch("sys.dont_write_bytecode", True))
         self.enterContext(mock.patch.object(files, "ROOTS", []))
-        self.enterContext(mock.patch.multiple(Legacy, **dict.fromkeys(NAMES, False)))
         # The digests of all files in the folder would take most of the time.
         self.enterContext(mock.patch.object(operations, "files_of_job", dict))
         self.enterContext(mock.patch("focus_worker.runtime.versions.record_folder", id))

@@ -9,7 +9,6 @@ import json
 import pathlib
 import sys
 from importlib import import_module
-from unittest import mock
 
 from focus_worker.adapters.environments.games import GAME, hinted_role
 from focus_worker.boundary import hints
@@ -18,7 +17,6 @@ from focus_worker.boundary.values import StoredState, read_state
 from focus_worker.legacy.tools import json_use
 from focus_worker.rewards.episodes import episodes_asked
 from focus_worker.rewards.forms import hinted_form
-from focus_worker.runtime.behaviors import NAMES, Legacy
 from focus_worker.runtime.calls import FRAME
 from played import PACKAGE, Played, defined
 
@@ -101,8 +99,6 @@ class Boundary(Played):
             solve = defined(f"{HEAD}CompactionSize = int\ndef f(a, b, c: {hint}): return a, b, c")["f"]
             got = self.tools.use_tool(self.tools.tool_of("f", solve), '{"a": 1, "b": 2, "c": 3}', self)
             self.assertEqual(got, solve(1, 2, 3), hint)
-            with mock.patch.object(Legacy, "compaction_by_name", True):
-                self.assertEqual(self.tools.own_parameters(solve), ["c"])
         for own in ("c", "c: object", "c: 'Missing | None'", "compaction: typing.Any", "x: 'Compaction'"):
             tool = self.tools.tool_of("f", defined(f"{HEAD}def f({own}): return list(locals().values())")["f"])
             self.assertEqual(self.tools.use_tool(tool, "{}", self), [self], own)
@@ -114,15 +110,15 @@ class Boundary(Played):
             self.assertEqual(self.ask("step", call={"name": "order", "arguments": arguments}).get("refused"), refused)
         self.ask("close")
 
-    def test_a_resumed_run_keeps_its_rules(self):
-        error = str({"error": "Call.run() got multiple values for argument 'function'"})
-        for before, want in {False: [{"type": "integer"}, 1, "sin", (1, 2)], True: [{}, 0, error, [1, 2]]}.items():
-            legacy = dict.fromkeys(NAMES, before) | {"untyped_tool_arguments": False}
-            loaded = self.load("environment", STORE, "Store", legacy=legacy)
-            schema = loaded["tools"][0]["parameters"]["properties"]["count"]
-            reward, _ = self.play(STORE, "Store", {}, [("order", {"count": 1})], legacy=legacy)
-            self.play(STORE, "Store", {}, [("order", {"count": 1, "function": "sin"})], legacy=legacy)
-            self.assertEqual([schema, reward, self.seen[-1]["content"], read_state(StoredState((1, 2)).text)], want)
+    def test_a_tool_keeps_its_readable_hints_and_may_have_a_parameter_named_function(self):
+        schema = self.load("environment", STORE, "Store")["tools"][0]["parameters"]["properties"]["count"]
+        self.assertEqual(schema, {"type": "integer"})
+        self.assertEqual(self.play(STORE, "Store", {}, [("order", {"count": 1})])[0], 1)
+        self.play(STORE, "Store", {}, [("order", {"count": 1, "function": "sin"})])
+        self.assertEqual(self.seen[-1]["content"], "sin")
+
+    def test_a_tuple_stays_a_tuple_between_calls(self):
+        self.assertEqual(read_state(StoredState((1, 2)).text), (1, 2))
 
     def test_an_unreadable_parameter_gives_a_warning(self):
         (warning,) = self.load("environment", STORE, "Store")["untyped"]

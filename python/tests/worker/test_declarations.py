@@ -30,9 +30,6 @@ def game(*methods):
     return "import typing\nclass Game:\n" + "".join(f"    {line}\n" for line in lines)
 
 
-EARLIER_REWARDS = dict.fromkeys(["reward_columns_replace_bound", "reward_keys_unread", "rewards_ignore_hints"], True)
-
-
 class Warned(Played):
     def assert_warning(self, want):
         self.assertIn(want, self.warnings)
@@ -113,8 +110,6 @@ class ReleasedTest(Warned):
 
 
 class ChangedTest(Warned):
-    """A new run gets the right value, and a run of release 0.5.0 keeps the one that it had."""
-
     def test_rewards(self):
         helpers = self.module(
             "def ids(more): return len(more.get('completion_ids', []))\n"
@@ -124,30 +119,27 @@ class ChangedTest(Warned):
         size = "return len(completion)\nscore.completion_form = "
         sizes = "return [len(completions[0])]\nscore.completion_form = "
         role = "try: return [json.loads(c)['role'] for c in completions]\n except TypeError: return [0]"
-        for source, one, new, old in (
-            (f"def score(completions):\n {role}", sample('{"role": 1}'), 1, 0),
-            ("def score(completion: 'Optional[str]', **_): return 'y' in completion", sample("yes", chat=True), 1, 0),
-            (f"def score(completion: 'List[Unknown]'): return {helpers}.has_role(completion)", sample("yes"), 1, 0),
-            (f"def score(completion, **_): {size}'text'", sample("yes", chat=True), 3, 1),
-            (f"def score(completions: list[str]): {sizes}'text'", sample("yes", chat=True), 3, 1),
-            (f"def score(completion: str): {size}'messages'", sample("yes"), 1, 3),
-            ("def score(completion: str, prompt): return f'{completion}' == prompt[0]['content']", said, 1, 0),
-            ("def score(completion: str): return [{'content': 'Say.'}][0]['content'] == str(completion)", said, 1, 0),
-            (f"def score(completions, **more): return [{helpers}.ids(more)]", sample(""), 1, 0),
+        for source, one, want in (
+            (f"def score(completions):\n {role}", sample('{"role": 1}'), 1),
+            ("def score(completion: 'Optional[str]', **_): return 'y' in completion", sample("yes", chat=True), 1),
+            (f"def score(completion: 'List[Unknown]'): return {helpers}.has_role(completion)", sample("yes"), 1),
+            (f"def score(completion, **_): {size}'text'", sample("yes", chat=True), 3),
+            (f"def score(completions: list[str]): {sizes}'text'", sample("yes", chat=True), 3),
+            (f"def score(completion: str): {size}'messages'", sample("yes"), 1),
+            ("def score(completion: str, prompt): return f'{completion}' == prompt[0]['content']", said, 1),
+            ("def score(completion: str): return [{'content': 'Say.'}][0]['content'] == str(completion)", said, 1),
+            (f"def score(completions, **more): return [{helpers}.ids(more)]", sample(""), 1),
         ):
             with self.subTest(source):
                 text = f"import json, {helpers}\n{source}"
-                self.assertEqual(self.scores(text, [one]), [new])
+                self.assertEqual(self.scores(text, [one]), [want])
                 self.assert_warning("")
-                self.assertEqual(self.scores(text, [one], legacy={"columns_replace_bound": True}), [new])
-                self.assertEqual(self.scores(text, [one], legacy=EARLIER_REWARDS), [old])
 
     def test_a_bound_keyword_hides_a_column(self):
         source = "import functools\nscore = functools.partial(lambda response, scale: scale, scale=2)"
         for keys, want, warning in (
             ({}, 2, "args.scale"),
             ({"args": {"scale": 3}}, 3, ""),
-            ({"legacy": EARLIER_REWARDS}, 5, ""),
         ):
             self.assertEqual(self.scores(source, [sample("", scale=5)], **keys), [want])
             self.assert_warning(warning)
@@ -181,7 +173,6 @@ class ChangedTest(Warned):
             source = game(f"def step{head}: return tuple(['', 2, True])")
             self.assertEqual(self.play(source, "Game", {}, ["go"]), (3, []))
             self.assert_warning("")
-            self.assertEqual(self.play(source, "Game", {}, ["go"], legacy={"undeclared_games": True}), (1, ["step"]))
 
     def test_add_get_reward_is_true_or_false(self):
         with self.assertRaisesRegex(Unsupported, "Game.add_get_reward is 'no'"):
@@ -189,13 +180,10 @@ class ChangedTest(Warned):
 
     def test_gem(self):
         moves = ["Good.", "See board 2"]
-        for module, is_old, tools, seen in (
-            ("gem.core", False, [], ["Rules.\nboard 1", "Good.\nboard 2", "See board 2"]),
-            ("gem.core", True, ["spawn"], ["Rules.", *moves]),
-            ("mine", False, ["spawn"], ["Rules.", *moves]),
+        for module, tools, seen in (
+            ("gem.core", [], ["Rules.\nboard 1", "Good.\nboard 2", "See board 2"]),
+            ("mine", ["spawn"], ["Rules.", *moves]),
         ):
-            self.assertEqual(
-                self.play(GEM % module, "Sudoku", {}, moves, legacy={"undeclared_games": is_old}), (2, tools)
-            )
+            self.assertEqual(self.play(GEM % module, "Sudoku", {}, moves), (2, tools))
             self.assertEqual([message["content"] for message in self.seen], seen)
             self.assert_warning('info["suffix"]' if tools else "")

@@ -14,7 +14,6 @@ import sys
 import types
 from unittest import mock
 
-from focus_worker.runtime.behaviors import NAMES
 from focus_worker.runtime.blame import JobError
 from focus_worker.runtime.calls import Unsupported
 from played import Played, sample
@@ -223,17 +222,6 @@ class Forms(Played):
         for name in ("text of a flag", "flags"):
             self.assertIs(self.through("done", VALUES[name]), REFUSED, name)
         self.assertIs(self.through("fourth", value=True), REFUSED)
-
-    def test_a_resumed_run_keeps_the_old_conversions(self):
-        self.load_for("done", legacy={name: name == "any_value_converts" for name in NAMES})
-        for name, value in VALUES.items():
-            self.assertEqual(self.through("done", value), bool(value), name)
-            self.assertIs(self.through("fourth", value), False, name)
-            if name not in ("messages", "message of an object"):
-                self.assertEqual(self.through("observation", value), str(value), name)
-            if name not in ("blocks", "empty list"):
-                self.assertEqual(self.through("result", value), str(value), name)
-        self.assertIs(self.through("reward", [0.5]), REFUSED)
 
     def test_a_step_cannot_speak_for_the_model_unseen(self):
         self.load_for("observation")

@@ -4,7 +4,6 @@ import sys
 import types
 from unittest import mock
 
-from focus_worker.runtime.behaviors import NAMES
 from focus_worker.runtime.calls import Unsupported
 from played import Played
 
@@ -79,10 +78,6 @@ class Wrong(Shop):
 """
 
 
-def legacy(name):
-    return {"legacy": {one: one == name for one in NAMES}}
-
-
 class RunningScores(Played):
     MOVES = ("1", "1", "0", "0", "-1")
 
@@ -117,9 +112,6 @@ class RunningScores(Played):
         self.play(USERS, "Holder", {}, ["1", "0", "0", "0"])
         self.assertIn("score so far", self.warnings)
 
-    def test_a_resumed_run_adds_them_up(self):
-        self.assertEqual(self.play(USERS, "make", {}, self.MOVES, **legacy("running_scores_add_up"))[0], 8)
-
 
 class Actions(Played):
     def test_a_step_that_declares_text_is_played(self):
@@ -146,10 +138,6 @@ class Schemas(Played):
 
     def test_other_methods_of_these_names_are_tools(self):
         self.assertEqual(self.play(SHOP, "Database", {}, [("schemas", {})])[1], ["operation", "schemas"])
-
-    def test_a_resumed_run_keeps_its_tools(self):
-        tools = self.play(SHOP, "Shop", {}, [], **legacy("schemas_is_tool"))[1]
-        self.assertEqual(tools, ["operation", "refund", "schemas"])
 
     def test_a_wrong_schema_is_named(self):
         with self.assertRaisesRegex(Unsupported, "Wrong.schemas has .*title"):

@@ -17,8 +17,8 @@ class Game:
 
 
 class SelfName(Played):
-    def required(self, **keys):
-        tools = self.load("environment", SOURCE, "Sum", **keys)["tools"]
+    def required(self):
+        tools = self.load("environment", SOURCE, "Sum")["tools"]
         return {tool["name"]: tool["parameters"]["required"] for tool in tools}
 
     def test_the_model_does_not_fill_it(self):
@@ -26,8 +26,3 @@ class SelfName(Played):
 
     def test_step_gets_the_reply(self):
         self.assertEqual(self.play(SOURCE, "Game", {}, ["go"]), (1, []))
-
-    def test_an_old_run_keeps_its_prompt(self):
-        self.assertEqual(
-            self.required(legacy={"self_by_name": True}), {"add": ["s", "x"], "close": ["s"], "double": ["s"]}
-        )

@@ -14,7 +14,6 @@ from focus_worker.boundary.pydantic_types import BadArgument
 from focus_worker.boundary.tools import parameter_hints
 from focus_worker.boundary.typed_tools import TypedTool
 from focus_worker.legacy.tools import json_use
-from focus_worker.runtime.behaviors import Legacy
 from focus_worker.runtime.calls import FRAME, Unsupported
 
 SHOP = '''
@@ -103,11 +102,6 @@ class Plain(Case):
     def test_bare_containers(self):
         self.assertEqual(self.load("List")[0], {"type": "array"} | ABOUT)
         self.assertEqual(self.load("Dict")[0], {"type": "object"} | ABOUT)
-
-    def test_an_older_run_keeps_json(self):
-        with mock.patch.object(Legacy, "untyped_tool_arguments", new=True):
-            schema, convert = self.load("Size", "x.value")
-        self.assertEqual((schema, convert("big"), self.warnings), (ABOUT, "big", []))
 
     def test_without_pydantic(self):
         with mock.patch.dict(sys.modules, pydantic=None):

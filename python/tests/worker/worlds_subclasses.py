@@ -1,6 +1,5 @@
 """What subclasses and wrappers of the packages' games get of a row. The stage `worlds` runs these tests."""
 
-from focus_worker.boundary.results import NoScore
 from played import Played, defined
 
 GYM = """
@@ -77,7 +76,6 @@ class Subclasses(Played):
         for name in "Usual", "PassesOn", "Wraps":
             self.assertEqual(self.first(GYM, name, row), ["{'level': 4}"], name)
         self.assertEqual(self.first(GYM, "Plain", row), [repr(row["options"])])
-        self.assertEqual(self.first(GYM, "Usual", row, legacy={"reset_gets_all_columns": True}), ["None"])
 
     def test_a_lost_column_is_named(self):
         self.first(GYM, "limited", {"level": 7, "other": 1})
@@ -98,7 +96,6 @@ class Subclasses(Played):
         for name, tasks in {"Top": "seeds", "PassesOn": "seeds", "Needs": "rows"}.items():
             self.assertEqual(self.first(ARENA, name, row), [arena_text(500)], name)
             self.assertEqual(self.loaded["tasks"], tasks)
-        self.assertEqual(self.first(ARENA, "Top", row, legacy={"raw_arena_games": True}), [arena_text(20)])
 
     def test_textarena_shows_the_prompt_and_its_own_text_once(self):
         text = arena_text(20)
@@ -117,10 +114,6 @@ class Subclasses(Played):
         game.step(moves[0])
         self.assertGreater(game._progress(), 0)
         self.assertEqual(self.play(ARENA, "CryptarithmEnv", {}, moves)[0], game._progress())
-        with self.assertRaises(NoScore):
-            self.play(
-                ARENA, "CryptarithmEnv", {}, moves, legacy={"raw_arena_games": True, "arena_reward_as_given": True}
-            )
 
     def test_skyrl_can_write_the_prompt(self):
         self.assertEqual(self.first(SKYRL, "Asks", {"reward_spec": {"ground_truth": "4"}}), ["2+2"])

@@ -54,9 +54,6 @@ func TestTemplatesThatOpenTheReasoningPlayWithToolsAsText(t *testing.T) {
 			problem, starts := atStart(t, template, o.Render, policy.LookUp)
 			assert.True(t, starts)
 			assert.Empty(t, problem)
-
-			o.Render.LosesOpener = true
-			assert.Contains(t, examine(t, template, o).FirstProblem(), "but no <think> before it")
 		})
 	}
 }
@@ -68,8 +65,6 @@ func TestGemmaKeepsItsOpenerAfterAFold(t *testing.T) {
 		r := examine(t, template, o)
 		assert.True(t, r.Plays(), r.FirstProblem())
 	}
-	o.Render.LosesOpener = true
-	assert.Contains(t, examine(t, template, o).FirstProblem(), "but no <|channel>thought before it")
 }
 
 // Each stored template is played with `tools: text`. A job names exactly the failures of the doctor.

@@ -1,10 +1,7 @@
 package jobs
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/testkit/slowtest"
 )
@@ -101,21 +97,4 @@ func TestAnEvaluationShowsTheErrorOfStep(t *testing.T) {
 		require.Equal(t, cmd.ExitDone, code, errs)
 		assert.Contains(t, out+errs, "NameError", onError)
 	}
-}
-
-func TestAResumedRunOfAReleaseStillIgnoresGetReward(t *testing.T) {
-	slowtest.Mark(t)
-	slowtest.NeedPython(t)
-	t.Parallel()
-	file := walkJob(t, "stop")
-	first := newDir(t)
-	killed := t.TempDir()
-	require.Equal(t, 12.0, ran(t, file, "--out", first).Reward)
-	about, err := rundir.Read(first)
-	require.NoError(t, err)
-	about.Rules = rundir.RulesOfGames
-	text, err := json.Marshal(about)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
-	require.Equal(t, 4.0, ran(t, file, "--out", killed, "--resume").Reward)
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/testkit/slowtest"
 )
 
@@ -42,18 +41,18 @@ func packageJob(t *testing.T, keys, reply string) string {
 	return jobFile(t, fmt.Sprintf("{%s, python: {workers: 1, limit: 10m, interpreter: %s}, search: {size: 1}, agent: {max_steps: 1}, policy: {kind: scripted, path: %s}}", keys, interpreter, replies))
 }
 
-func TestWorldsResumeByTheirOldRules(t *testing.T) {
+func TestWorldsGetTheTextOfTheirOwnLoops(t *testing.T) {
 	rows := rowsFile(t, `{"prompt": "2+2?", "reward_spec": {"ground_truth": "4"}}`)
 	for _, c := range []struct {
 		keys, reply string
-		now, before float64
+		want        float64
 	}{
-		{"tasks: " + rows + ", env: {kind: python, path: skyrl_gym, name: gsm8k}", "<think>#### 4</think>So.", 1, 0},
-		{"tasks: {count: 1}, env: {kind: python, path: textarena, name: TowerOfHanoi-v0, args: {num_disks: 1}}", "A C", 1, 0},
-		{"tasks: {count: 1}, env: {kind: python, path: reasoning_gym, name: count_bits, args: {min_n: 7, max_n: 7}}", "3", 0, 1},
+		{"tasks: " + rows + ", env: {kind: python, path: skyrl_gym, name: gsm8k}", "<think>#### 4</think>So.", 1},
+		{"tasks: {count: 1}, env: {kind: python, path: textarena, name: TowerOfHanoi-v0, args: {num_disks: 1}}", "A C", 1},
+		{"tasks: {count: 1}, env: {kind: python, path: reasoning_gym, name: count_bits, args: {min_n: 7, max_n: 7}}", "3", 0},
 	} {
-		now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, packageJob(t, c.keys, c.reply))
-		assert.Equal(t, []float64{c.now, c.before}, []float64{now.Reward, before.Reward}, c.keys)
+		now := ran(t, packageJob(t, c.keys, c.reply), "--out", newDir(t))
+		assert.Equal(t, c.want, now.Reward, c.keys)
 	}
 }
 

@@ -6,11 +6,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"focus/cmd/internal/job/rundir"
 )
 
-func TestAResumedRunKeepsTheSpellingOfCallsInAnEstimator(t *testing.T) {
+func TestACopyOfAnEstimatorsMessageKeepsTheSpellingOfItsCalls(t *testing.T) {
 	t.Parallel()
 	log := textFile(t, "seen.txt", "")
 	// The estimator writes down the arguments, and what `score` would send of a copy of them.
@@ -25,9 +23,8 @@ def advantages(rollouts):
     return [1] * len(rollouts)
 `)
 	file := toolJob(t, postOffice, `{"name": "wrap", "arguments": {"wrapping":"box"}}`)
-	ranByTwoRules(t, rundir.RulesOfPlainLoops, file, "--set=credit="+credit, "--set=search.size=2")
+	ran(t, file, "--set=credit="+credit, "--set=search.size=2", "--out", newDir(t))
 	seen, err := os.ReadFile(log)
 	require.NoError(t, err)
-	const now, before = `{"wrapping": "box"} {"wrapping":"box"}`, `{"wrapping":"box"} {"wrapping":"box"}`
-	assert.Equal(t, now+"\n"+before+"\n", string(seen))
+	assert.Equal(t, `{"wrapping": "box"} {"wrapping":"box"}`+"\n", string(seen))
 }

@@ -5,17 +5,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-
-	"focus/cmd/internal/job/rundir"
 )
 
 func TestAFinalTurnNeedsAReader(t *testing.T) {
 	t.Parallel()
 	const oneStep = "--set=agent.max_steps=1"
 	file := toolJob(t, postOffice, wrapInBox)
-	now, before := ranByTwoRules(t, rundir.RulesOfOneLoop, file, oneStep)
-	assert.Equal(t, []int{1, 2}, []int{now.TaskTurns, before.TaskTurns})
-	assert.Equal(t, []float64{1, 1}, []float64{now.Reward, before.Reward})
+	now := ran(t, file, oneStep, "--out", newDir(t))
+	assert.Equal(t, 1, now.TaskTurns)
+	assert.Equal(t, 1.0, now.Reward)
 
 	reader := "reward=" + textFile(t, "score.py", "def score(response): return float(response == 'Done.')")
 	for set, turns := range map[string]int{"reward=env": 1, reader: 2, "agent.final_answer=true": 2, "agent.final_instruction=Now.": 2} {

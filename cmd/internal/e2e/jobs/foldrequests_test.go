@@ -4,18 +4,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-
-	"focus/cmd/internal/job/rundir"
 )
 
 // The third observation does not fit into the request for notes beside the second.
-func TestAShortenedRequestIsCountedAndAResumedRunKeepsItsOldCut(t *testing.T) {
+func TestAShortenedRequestIsCounted(t *testing.T) {
 	const step = `"x" * {1: 9, 2: 450_000, 3: 650_000}.get(self.n, 9), 0.0, self.n == 4`
 	file := walkingJob(t, step, "context: {kind: summarize, trigger: {kind: turns, every: 3}}")
-	now, before := ranByTwoRules(t, rundir.RulesOfClosedLists, file, "--set=env={path: walk.py, limits: {result_bytes: 1000000}}")
+	now := ran(t, file, "--set=env={path: walk.py, limits: {result_bytes: 1000000}}", "--out", newDir(t))
 	assert.Equal(t, 2, now.Folds.Shortened)
-	assert.Equal(t, 2, before.Folds.Shortened)
-	assert.NotEqual(t, before.Verified.Digest, now.Verified.Digest)
 }
 
 // Each rollout plans one summary, and ends before it is due. Only timing decides whether that summary is finished.

@@ -5,9 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
-
-	"focus/cmd/internal/job/rundir"
 )
 
 const rewardOfNotes = "def score(episode): return episode.notes == ['" + soundNotes + "']"
@@ -17,15 +14,8 @@ func TestARewardGetsTheNotesThatWereKept(t *testing.T) {
 	file := buyerJob(t, "{path: notes.py, trigger: turns}", soundNotes)
 	writeManager(t, file, "notes = await c.ask(request); await c.ask(probe)")
 	writeFile(t, filepath.Dir(file), "score.py", []byte(rewardOfNotes))
-	now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, file)
-	reusing := ran(t, file, "--reuse", before.Dir, "--out", newDir(t))
-	assert.Equal(t, []float64{2, 0, 2}, []float64{now.Reward, before.Reward, reusing.Reward}, "the sums of two rollouts")
-
-	about, err := rundir.Read(reusing.Dir)
-	require.NoError(t, err)
-	assert.False(t, about.EarlierEpisodes(), "the new run would change its rule when it is resumed")
-	about.RootWeights = nil
-	assert.True(t, about.EarlierEpisodes(), "0.6.0 has begun this run")
+	now := ran(t, file, "--out", newDir(t))
+	assert.Equal(t, 2.0, now.Reward, "the sum of two rollouts")
 }
 
 func TestAToolOfAManagerCanAskForTheNotes(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/testkit/slowtest"
 )
 
@@ -18,19 +17,18 @@ func jobOfTwoRows(t *testing.T, keys string) string {
 	return jobFile(t, fmt.Sprintf("{tasks: %s, %s, python: {workers: 1}, search: {kind: group, size: 1}, policy: {kind: scripted, path: [x]}}", rows, keys))
 }
 
-func TestOnlyAResumedRunLosesADefault(t *testing.T) {
+func TestARowThatLacksAColumnGetsTheDefault(t *testing.T) {
 	t.Parallel()
 	for key, code := range map[string]string{
 		"reward": "def score(response, bonus=1): return bonus == 1\n",
 		"env":    "class Game:\n    def reset(self, bonus=1): self.bonus = bonus\n    def step(self, reply): return '', self.bonus == 1, True\n",
 	} {
-		now, before := ranByTwoRules(t, rundir.RulesOfClosedLists, jobOfTwoRows(t, key+": "+textFile(t, "code.py", code)))
+		now := ran(t, jobOfTwoRows(t, key+": "+textFile(t, "code.py", code)), "--out", newDir(t))
 		assert.Equal(t, 2.0, now.Reward, "%s: the sum of both rollouts", key)
-		assert.Equal(t, 1.0, before.Reward, key)
 	}
 }
 
-func TestOnlyAResumedRunTakesAListOfFalseForTrue(t *testing.T) {
+func TestAListOfFalseIsFalse(t *testing.T) {
 	t.Parallel()
 	const manager = `from focus_rollouts.context import ContextManager
 class Manager(ContextManager):
@@ -38,7 +36,6 @@ class Manager(ContextManager):
     def compact(self, c): return [{"role": "user", "content": "Folded."}]
 `
 	keys := "context: " + textFile(t, "manager.py", manager) + ", reward: " + textFile(t, "score.py", "def score(response): return 1\n")
-	now, before := ranByTwoRules(t, rundir.RulesOfClosedLists, jobOfTwoRows(t, keys))
+	now := ran(t, jobOfTwoRows(t, keys), "--out", newDir(t))
 	assert.Zero(t, now.Folds)
-	assert.NotZero(t, before.Folds)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/testkit/weightstest"
 	"focus/policy/tinylm"
 )
@@ -18,18 +17,17 @@ import (
 const fourTokens = "env: calculator\ntasks: {count: 1}\nsampling: {temperature: 0}\nsearch: {kind: group, size: 1}\n" +
 	"agent: {max_steps: 1, max_tokens: 4, final_answer: false}\n"
 
-func TestAResumedRunKeepsTheArithmeticOfALargeModel(t *testing.T) {
+func TestALargeModelIsComputedWithFusedArithmetic(t *testing.T) {
 	t.Parallel()
 	file := jobFile(t, fourTokens+"policy: {kind: tinylm, model: "+weightstest.Deep(t, tinylm.Bundled(), 86)+"}")
-	now, before := ranByTwoRules(t, rundir.RulesOfFusedArithmetic, file)
+	now := ran(t, file, "--out", newDir(t))
 	sampled := func(dir string) []float32 {
 		all := samplesIn(t, dir)[0].Logprobs
 		return all[len(all)-4:]
 	}
-	released := []float32{-4.3137126, -4.0537353, -3.2692807, -3.87794} // what the program of 0.5.0 writes for this job
-	assert.Equal(t, released, sampled(before.Dir))
-	assert.NotEqual(t, released, sampled(now.Dir))
-	assert.InDeltaSlice(t, released, sampled(now.Dir), 2e-4)
+	unfused := []float32{-4.3137126, -4.0537353, -3.2692807, -3.87794} // computed without fused multiply-add
+	assert.NotEqual(t, unfused, sampled(now.Dir))
+	assert.InDeltaSlice(t, unfused, sampled(now.Dir), 2e-4)
 }
 
 func TestAModelThatCannotRunHereNamesAServer(t *testing.T) {

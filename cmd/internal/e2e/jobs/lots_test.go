@@ -10,7 +10,6 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/cli/evaluate"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/fault/notice"
 	"focus/rollout"
@@ -100,15 +99,4 @@ func TestAJobRefusesALotThatCannotBeRight(t *testing.T) {
 		assert.Equal(t, cmd.ExitRefused, code, errs)
 		assert.Contains(t, errs, c.want)
 	}
-}
-
-func TestAResumedRunOfAnEarlierReleaseGivesAFailedTwinsWeightToTheOther(t *testing.T) {
-	t.Parallel()
-	// The first of the two twins breaks in its last step.
-	step := `"", 1 / (self.n < 2 or next(moves) % 2), self.n == 2`
-	file := walkingJob(t, step, "run: {concurrency: 1}")
-	now, before := ranByTwoRules(t, rundir.RulesOfClosedLists, file, "--set=search={kind: spo-tree, widths: [1, 2], segment: 1}")
-	assert.Equal(t, 1, now.Scored)
-	assert.Equal(t, 1, before.Scored)
-	assert.NotEqual(t, before.Verified.Digest, now.Verified.Digest)
 }

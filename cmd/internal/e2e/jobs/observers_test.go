@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/testkit/slowtest"
 )
@@ -118,11 +117,11 @@ func TestOnlyRewardsOfWeightZero(t *testing.T) {
 	t.Parallel()
 	file := kioskJob(t)
 	alone := "--set=reward=" + rewardIn(file, "length", "0")
-	now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, file, alone)
-	assert.Equal(t, []float64{2, 0}, []float64{now.Reward, before.Reward})
+	now := ran(t, file, alone, "--out", newDir(t))
+	assert.Equal(t, 2.0, now.Reward)
 	assert.Equal(t, 2, now.Rewards["length"].Scored)
 	assert.Empty(t, textsOfCode(now, notice.EnvRewardUnused))
-	reusing := ran(t, file, "--set=reward="+rewardIn(file, "fragile", "0"), "--reuse", before.Dir, "--out", newDir(t))
+	reusing := ran(t, file, "--set=reward="+rewardIn(file, "fragile", "0"), "--reuse", now.Dir, "--out", newDir(t))
 	assert.Equal(t, 2.0, reusing.Reward)
 	assert.Contains(t, textsOfCode(reusing, notice.RewardBroke), "weight 0")
 
@@ -139,8 +138,8 @@ func TestOnlyRewardsOfWeightZero(t *testing.T) {
 func TestNoFoldTakesTheLastTurnWithTools(t *testing.T) {
 	t.Parallel()
 	file := kioskJob(t)
-	now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, file, foldAtLastStep, "--set=reward=[env, "+rewardIn(file, "nothing", "1")+"]")
-	assert.Equal(t, []float64{2, 0}, []float64{now.Reward, before.Reward})
+	now := ran(t, file, foldAtLastStep, "--set=reward=[env, "+rewardIn(file, "nothing", "1")+"]", "--out", newDir(t))
+	assert.Equal(t, 2.0, now.Reward)
 	assert.Equal(t, 2, now.Stops["answered"])
 
 	unscored, _, _ := strings.Cut(kiosk, "    def get_reward")
@@ -153,7 +152,7 @@ func TestNoSubAgentActsBeforeAnIgnoredAnswer(t *testing.T) {
 	file := kioskJob(t)
 	helper := "--set=context={no_step: true, path: " + filepath.Join(filepath.Dir(file), "helper.py") + "}"
 	plain := ran(t, file, helper, "--out", newDir(t))
-	now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, file, helper, "--set=agent.final_answer=true")
+	now := ran(t, file, helper, "--set=agent.final_answer=true", "--out", newDir(t))
 	// A sub-agent pays before each of the three steps, and the model pays once.
-	assert.Equal(t, []float64{8, 8, 10}, []float64{plain.Reward, now.Reward, before.Reward})
+	assert.Equal(t, []float64{8, 8}, []float64{plain.Reward, now.Reward})
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/testkit/slowtest"
 )
@@ -19,7 +18,7 @@ func readerKeys(t *testing.T, text, move string) string {
 	return "search: {size: 1}, agent: {max_steps: 1}, policy: {kind: scripted, path: " + replies + "}"
 }
 
-func TestAnOldRunKeepsItsOpening(t *testing.T) {
+func TestTheModelReadsTheSystemMessageAndTheFirstObservation(t *testing.T) {
 	t.Parallel()
 	slowtest.Mark(t)
 	slowtest.NeedPython(t)
@@ -29,8 +28,8 @@ func TestAnOldRunKeepsItsOpening(t *testing.T) {
 		"Rules.": `{"prompt": []}`,
 	} {
 		keys := fmt.Sprintf("{tasks: {path: %s, system: Rules.}, env: %s, python: {workers: 1}, %s}", rowsFile(t, row), path, readerKeys(t, text, "seen"))
-		now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, jobFile(t, keys))
-		assert.Equal(t, []float64{1, 0}, []float64{now.Reward, before.Reward}, row)
+		now := ran(t, jobFile(t, keys), "--out", newDir(t))
+		assert.Equal(t, 1.0, now.Reward, row)
 	}
 }
 
@@ -39,8 +38,8 @@ func TestWorldsOfTextArenaGetThePrompt(t *testing.T) {
 		keys := fmt.Sprintf("{tasks: {path: %s, system: Rules.}, python: {workers: 1, limit: 10m, interpreter: %s}, %s, %s}",
 			rowsFile(t, `{"prompt": "Play."}`), packagePython(t), readerKeys(t, text, "[A C]"),
 			"env: {kind: python, path: textarena, name: TowerOfHanoi-v0, args: {num_disks: 1}}")
-		now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, jobFile(t, keys))
-		assert.Equal(t, []float64{1, 0}, []float64{now.Reward, before.Reward}, text)
+		now := ran(t, jobFile(t, keys), "--out", newDir(t))
+		assert.Equal(t, 1.0, now.Reward, text)
 	}
 }
 
@@ -53,10 +52,10 @@ func TestWorldsOfGymnasiumGetTheirColumns(t *testing.T) {
 	const row = `{"prompt": "Play.", "seed": 4294967301, "level": 7, "options": {"level": 3}}`
 	// The seed is 2**32 + 5. This is what PassesOn gives in Python after random.seed(2**32 + 5) and reset(seed=5).
 	const drawn = 1.962275310933278
-	for name, want := range map[string][]float64{"Game": {3, 1}, "Reads": {7, 1}, "PassesOn": {drawn, drawn}, "Wraps": {drawn, drawn}} {
-		now, before := ranByTwoRules(t, rundir.RulesOfPlainLoops, jobOf(name, row))
-		assert.InDeltaSlice(t, want, []float64{now.Reward, before.Reward}, 1e-6, name)
-		if want[0] == drawn {
+	for name, want := range map[string]float64{"Game": 3, "Reads": 7, "PassesOn": drawn, "Wraps": drawn} {
+		now := ran(t, jobOf(name, row), "--out", newDir(t))
+		assert.InDelta(t, want, now.Reward, 1e-6, name)
+		if want == drawn {
 			assert.Contains(t, textsOfCode(now, notice.EnvConvention), "does not get the columns level,")
 		}
 	}

@@ -1,9 +1,6 @@
 package jobs
 
 import (
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/testkit/slowtest"
 )
 
@@ -46,29 +42,6 @@ func TestAConstantRewardTriesTheOtherForm(t *testing.T) {
 	} {
 		assert.Regexp(t, want, printed)
 	}
-}
-
-func TestRewardsFollowThePresentRulesUnderReuse(t *testing.T) {
-	t.Parallel()
-	file := toolJob(t, postOffice)
-	reward := "reward=" + textFile(t, "score.py", `def score(completions: list[str]): return [c == "Done." for c in completions]`)
-	// begunAs returns a run with the rules of release 0.5.0 that was killed at its start.
-	begunAs := func(dir string) string {
-		about, err := rundir.Read(dir)
-		require.NoError(t, err)
-		about.Rules = rundir.RulesOfDeclarations - 1
-		text, err := json.Marshal(about)
-		require.NoError(t, err)
-		killed := t.TempDir()
-		require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
-		return killed
-	}
-	first, reusing := newDir(t), newDir(t)
-	ran(t, file, "--set", reward, "--out", first)
-	old := begunAs(first)
-	assert.Zero(t, ran(t, file, "--set", reward, "--out", old, "--resume").Reward)
-	assert.Equal(t, 1.0, ran(t, file, "--set", reward, "--out", reusing, "--reuse", old).Reward)
-	assert.Equal(t, 1.0, ran(t, file, "--set", reward, "--out", begunAs(reusing), "--resume").Reward)
 }
 
 func TestTheStartListsTheTools(t *testing.T) {

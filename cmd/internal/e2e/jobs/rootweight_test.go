@@ -77,8 +77,8 @@ func TestARunKeepsTheWeightThatItBeganWith(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, map[string]rundir.RootWeight{"": {Planned: 6}}, about.RootWeights)
 
-	// A run of 0.6.0 has stored no weight, and counts its rollouts.
-	for want, stored := range map[int]map[string]rundir.RootWeight{9: {"": {Planned: 9}}, 3: nil} {
+	// A weight that the run has not stored is computed.
+	for want, stored := range map[int]map[string]rundir.RootWeight{9: {"": {Planned: 9}}, 6: nil} {
 		killed := t.TempDir()
 		about.RootWeights = stored
 		require.NoError(t, about.Write(nil, killed))

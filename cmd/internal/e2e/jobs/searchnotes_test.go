@@ -1,10 +1,7 @@
 package jobs
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/testkit/slowtest"
 	"focus/rollout"
@@ -62,7 +58,7 @@ func forksAtNotes(t *testing.T, dir string) (due, forked int) {
 	return due, forked
 }
 
-func TestTreeRLForksAtNotesUnlessTheRunIsOlder(t *testing.T) {
+func TestTreeRLForksAtNotes(t *testing.T) {
 	slowtest.Mark(t)
 	file, dir := jobFile(t, forkAtNotesJob), newDir(t)
 	ran(t, file, "--out", dir)
@@ -72,17 +68,6 @@ func TestTreeRLForksAtNotesUnlessTheRunIsOlder(t *testing.T) {
 	lines, _ := exported(t, dir, "--steps", "--notes")
 	beginsWithNotes := func(step string) bool { return strings.HasPrefix(step, "<notes>\n") }
 	assert.True(t, slices.ContainsFunc(exportedColumn(lines, "completions.1"), beginsWithNotes))
-
-	about, err := rundir.Read(dir)
-	require.NoError(t, err)
-	about.Rules = rundir.RulesOfOneLoop - 1
-	text, err := json.Marshal(about)
-	require.NoError(t, err)
-	older := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(older, rundir.RunName), text, 0o600))
-	ran(t, file, "--out", older, "--resume")
-	_, forked = forksAtNotes(t, older)
-	assert.Zero(t, forked)
 }
 
 const readsNotes = `

@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd"
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/render"
 )
@@ -108,28 +106,6 @@ func TestTheLengthOfAPromptCountsItsVariables(t *testing.T) {
 	dir := newDir(t)
 	ran(t, variablesJob(t, "tasks: {max_prompt_tokens: 30, path: "+rows+"}"), "--out", dir, "--set", "policy.tokens=safe")
 	require.Equal(t, map[string]string{"1": "111"}, promptHeads(t, dir))
-}
-
-func TestARunOfAReleaseKeepsItsPrompts(t *testing.T) {
-	slowtest.Mark(t)
-	t.Parallel()
-	file := variablesJob(t, "tasks: "+textFile(t, "t.jsonl", rowWith("1", `{"c": 3}`)))
-	first, old := newDir(t), t.TempDir()
-	ran(t, file, "--out", first)
-	about, err := rundir.Read(first)
-	require.NoError(t, err)
-	about.Rules = rundir.RulesOfGames
-	text, err := json.Marshal(about)
-	require.NoError(t, err)
-	writeFile(t, old, rundir.RunName, text)
-
-	for _, c := range []struct{ dir, flag string }{{old, "--resume"}, {newDir(t), "--reuse=" + old}} {
-		printed := allPrinted(t, "run", file, "--out", c.dir, c.flag)
-		require.Contains(t, printed, "the column chat_template_kwargs has no effect")
-		require.Contains(t, printed, "policy.tokens: safe")
-		require.Equal(t, map[string]string{"1": "111"}, promptHeads(t, c.dir))
-		allPrinted(t, "replay", c.dir, string(samplesIn(t, c.dir)[0].RolloutID))
-	}
 }
 
 func TestVariablesInTheRowsOfATrainer(t *testing.T) {

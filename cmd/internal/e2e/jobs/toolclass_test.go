@@ -1,18 +1,13 @@
 package jobs
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/testkit/slowtest"
 )
@@ -49,19 +44,6 @@ func toolJob(t *testing.T, class string, calls ...string) string {
 		textFile(t, "tasks.jsonl", `{"prompt": "Wrap it."}`), env, textFile(t, "replies.yaml", "[{turns: ["+turns+"[Done.]]}]")))
 }
 
-// ranByTwoRules plays a job as a new run, and as a resumed one that began just before some rules.
-func ranByTwoRules(t *testing.T, rules int, args ...string) (now, before job.Summary) {
-	first, killed := newDir(t), t.TempDir()
-	now = ran(t, append(args, "--out", first)...)
-	about, err := rundir.Read(first)
-	require.NoError(t, err)
-	about.Rules = rules - 1
-	text, err := json.Marshal(about)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(killed, rundir.RunName), text, 0o600))
-	return now, ran(t, append(args, "--out", killed, "--resume")...)
-}
-
 // textsOfCode joins the warnings of a run that have a code.
 func textsOfCode(sum job.Summary, code notice.Code) (texts string) {
 	for _, w := range sum.Notices {
@@ -74,11 +56,9 @@ func textsOfCode(sum job.Summary, code notice.Code) (texts string) {
 
 func TestToolsGetTypesAndMayBeCached(t *testing.T) {
 	t.Parallel()
-	now, before := ranByTwoRules(t, rundir.RulesOfDeclarations, toolJob(t, postOffice, wrapInBox, `{"name": "price", "arguments": {}}`))
+	now := ran(t, toolJob(t, postOffice, wrapInBox, `{"name": "price", "arguments": {}}`), "--out", newDir(t))
 	assert.Equal(t, 1.0, now.Reward)
 	assert.Empty(t, now.Visible)
-	assert.Zero(t, before.Reward)
-	assert.Equal(t, map[string]int{"unknown_tool": 1}, before.Visible)
 }
 
 func TestAToolThatUsesJSONKeepsItsReward(t *testing.T) {
@@ -137,10 +117,9 @@ func TestCallIDsAreUniqueAcrossFolds(t *testing.T) {
 	t.Parallel()
 	counting := textFile(t, "count.py", countIDs)
 	forgetting := textFile(t, "forget.py", "def compact(c): return c.seed")
-	now, before := ranByTwoRules(t, rundir.RulesOfDeclarations, toolJob(t, postOffice, wrapInBox, wrapInBox, wrapInBox),
-		"--set", "reward="+counting, "--set", "context="+forgetting, "--set", "agent={max_steps: 3, final_answer: false}")
+	now := ran(t, toolJob(t, postOffice, wrapInBox, wrapInBox, wrapInBox),
+		"--set", "reward="+counting, "--set", "context="+forgetting, "--set", "agent={max_steps: 3, final_answer: false}", "--out", newDir(t))
 	assert.Equal(t, 3.0, now.Reward)
-	assert.Equal(t, 1.0, before.Reward)
 }
 
 func TestCallIDsOfAProgramAreUnique(t *testing.T) {
@@ -156,9 +135,7 @@ async def play(messages, base_url, api_key):
         reply = answer["choices"][0]["message"]
         messages += [reply, *({"role": "tool", "tool_call_id": c["id"], "content": "ok"} for c in reply.get("tool_calls") or [])]
 `)
-	now, before := ranByTwoRules(t, rundir.RulesOfDeclarations, toolJob(t, "", wrapInBox, wrapInBox),
-		"--set", "player={kind: program, path: "+program+"}", "--set", "reward="+textFile(t, "count.py", countIDs))
+	now := ran(t, toolJob(t, "", wrapInBox, wrapInBox),
+		"--set", "player={kind: program, path: "+program+"}", "--set", "reward="+textFile(t, "count.py", countIDs), "--out", newDir(t))
 	assert.Equal(t, 2.0, now.Reward)
-	assert.Equal(t, 1.0, before.Reward)
-	assert.Equal(t, before.PromptTokens, now.PromptTokens)
 }

@@ -49,8 +49,6 @@ func registerEnvs(r *job.Registry) {
 		w.Whole = !d.Branches
 		w.Starts = d.Starts
 		w.Folds = d.Folds
-		w.Earlier = d.Earlier
-		w.StepRewardsOnly = d.StepRewardsOnly
 		w.TasksWanted = d.TasksWanted
 		return w, nil
 	})

@@ -14,7 +14,6 @@ import (
 	"focus/cmd/internal/job"
 	"focus/internal/client/hub"
 	"focus/policy"
-	"focus/policy/render"
 	"focus/policy/server"
 	"focus/policy/tinylm"
 	"focus/policy/vllm"
@@ -22,7 +21,6 @@ import (
 
 func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
 	c.Notice, c.Folder = d.Notice, d.Model.Known()
-	c.Render = renderOptions(d, c.Render)
 	p, err := server.Open(d.Context, c)
 	if err != nil {
 		c.Folder, err = job.ReusedTokenizer(d, err)
@@ -44,7 +42,6 @@ func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {
 		return nil, fmt.Errorf("tokenizer: %w", err)
 	}
 	d.Model.Found(job.Model{Folder: c.Folder})
-	c.Render = renderOptions(d, c.Render)
 	return vllm.Open(c)
 }
 
@@ -57,18 +54,8 @@ func openLocal(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) {
 		}
 	}
 	d.Model.Found(job.Model{Folder: c.Folder, Weights: true})
-	c.FusedArithmetic = !job.LegacyOf(d).UnfusedArithmetic
-	c.Render = renderOptions(d, c.Render)
+	c.FusedArithmetic = true
 	return tinylm.NewPolicy(c)
-}
-
-// renderOptions lets a resumed run render prompts and read replies as it did when it began.
-func renderOptions(d job.Deps, o render.Options) render.Options {
-	if job.LegacyOf(d).NoResponseTemplate && o.ResponseTemplate == nil {
-		o.ResponseTemplate = map[string]any{}
-	}
-	o.LosesOpener = job.LegacyOf(d).HistoryLosesOpener
-	return o
 }
 
 // RunsLocally refuses a model that the embedded engine cannot run here, and says how to serve it.

@@ -144,9 +144,7 @@ func registerScored[S strategist](r *job.Registry, kind, doc string, defaults S,
 	c := scoredConfig[S]{Own: defaults, scoreKeys: scoreKeys{Score: (*score(&defaults)).Name()}, score: score}
 	registerWithDeps(r, kind, doc, c, func(d job.Deps, c scoredConfig[S]) (search.Strategy, error) {
 		s := c.scored()
-		if !job.LegacyOf(d).SearchSeesNoNotes {
-			*score(&s) = withNotes{*score(&s)}
-		}
+		*score(&s) = withNotes{*score(&s)}
 		return s.Strategy(), nil
 	})
 }

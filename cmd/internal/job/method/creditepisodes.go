@@ -21,9 +21,6 @@ type creditEpisodes struct {
 	// Messages has the JSON of each distinct message of the group.
 	Messages textTable       `json:"messages"`
 	Segments []placedSegment `json:"segments"`
-	// Earlier has the group in the format of an earlier release. It is set only if the run has
-	// [Job].Legacy.EstimatorGetsJSON.
-	Earlier *creditInput `json:"earlier,omitempty"`
 
 	// segmentAt has the position of each turn in Segments.
 	segmentAt map[*rollout.Turn]int

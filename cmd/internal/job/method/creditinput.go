@@ -145,9 +145,6 @@ func (j *Job) describeGroup(g Group, leaves []credit.Leaf, nodes []credit.Node) 
 		w.episodes.Rollouts = append(w.episodes.Rollouts, creditEpisode{r.creditResult, outline.EndOf(&state, o)})
 	}
 	w.episodes.Nodes = w.Nodes
-	if j.Legacy.EstimatorGetsJSON {
-		w.episodes.Earlier = &w.creditInput
-	}
 	return w.creditInput
 }
 

@@ -17,7 +17,6 @@ import (
 
 	"focus/env/python"
 	"focus/internal/fault/notice"
-	"focus/internal/resume/legacy"
 	"focus/policy"
 	modules "focus/python"
 )
@@ -28,8 +27,6 @@ type Job struct {
 	Seed   int64
 	// Policy must be set before the checks at the start, which ask whether the policy can score tokens.
 	Policy policy.Policy
-	// Legacy has the behaviours of earlier releases that the run keeps, so that it finds its decisions in its log.
-	Legacy legacy.Behaviors
 	// Notice receives the messages and warnings for the user before the job starts.
 	Notice io.Writer
 	// Reuses says that the job reuses another run, which may have all replies, so no model server has to be up.

@@ -79,9 +79,6 @@ func TestAHugeResultIsRefusedBeforeItIsEncoded(t *testing.T) {
 	m := b.load(t, "\ndef compact(c):\n    return c.seed + [user('x' * 5_500_000)]")
 	_, err := reading{window: 4096}.try(t, m)
 	assert.ErrorContains(t, err, ".py:3: the new conversation has 5 MiB of text")
-
-	b.job.Python.Legacy.UncheckedContextSize = true
-	assert.True(t, reading{window: 4096}.play(t, m).Done(), "a resumed run of a release keeps its rule")
 }
 
 func TestAHangOfAManagerNamesItsLine(t *testing.T) {

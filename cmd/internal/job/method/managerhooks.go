@@ -43,20 +43,20 @@ func (m *manager) branchPoints() rollout.BranchPoints {
 	return byName[m.defined.Hooks.BranchPoints]
 }
 
-// BranchPointsOf returns where a search may branch according to the Python managers in a list, or nil if none has
-// chosen. It returns an error if two managers have chosen differently.
-func BranchPointsOf(list contexts.Manager) (chosen rollout.BranchPoints, err error) {
+// CheckBranchPoints refuses a list in which two managers in Python declare different branch points.
+func CheckBranchPoints(list contexts.Manager) error {
+	var chosen rollout.BranchPoints
 	for _, m := range managersIn(list) {
 		points := m.branchPoints()
 		if points == nil {
 			continue
 		}
 		if chosen != nil && chosen != points {
-			return nil, fmt.Errorf("%s has other `branch_points` than an earlier manager: remove one, or set search.branch_points", m.path)
+			return fmt.Errorf("%s has other `branch_points` than an earlier manager: remove one, or set search.branch_points", m.path)
 		}
 		chosen = points
 	}
-	return chosen, nil
+	return nil
 }
 
 // policyTraits is the argument of `check_policy`.

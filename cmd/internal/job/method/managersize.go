@@ -17,9 +17,6 @@ const (
 // memory on it. Only what the manager has added counts, because a huge observation can be the model's doing, and its
 // rollout must still be scored.
 func (v *managerCall) checkSize(items []item) error {
-	if v.job.Python.Legacy.UncheckedContextSize {
-		return nil // older releases ended such a rollout with a full context, and a resumed run keeps that rule
-	}
 	size := 0
 	for _, it := range items {
 		size += v.sizeOf(it)

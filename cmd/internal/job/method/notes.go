@@ -19,7 +19,7 @@ func (j *Job) notesIn(turns []*rollout.Turn) *nodeNotes {
 	var notes []*rollout.Turn
 	var texts []string
 	for _, t := range turns {
-		if t.Tag == rollout.TagFold && t.Main() && !j.Legacy.SearchSeesNoNotes {
+		if t.Tag == rollout.TagFold && t.Main() {
 			notes = append(notes, t)
 			texts = append(texts, j.sampledText(t))
 		}

@@ -28,34 +28,7 @@ const (
 
 // Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
 // those that it began with.
-const Rules = RulesOfClosedLists
-
-// The first rules with each change.
-const (
-	// RulesOfGames: a game gets no turn for a final answer, a Python class with `step` can have tools, and `close`
-	// is no tool.
-	RulesOfGames = 1
-	// RulesOfGetReward: get_reward counts in a Python class that has `step` and no tools. In an environment with
-	// several turns, a reward gets the reasoning apart from the content also if a rollout has only one reply.
-	RulesOfGetReward = 2
-	// RulesOfTaskPrompts: tags in the prompt of a row get their ids, and its column chat_template_kwargs counts.
-	RulesOfTaskPrompts = 3
-	// RulesOfDeclarations: declarations decide what users' Python means, tools get typed arguments, and the id of
-	// a call is unique in its rollout.
-	RulesOfDeclarations = 4
-	// RulesOfOneLoop: segments use no steps of a game, what a manager appends is part of the reply, and notes leave
-	// room for a reply. No final turn is sampled that nothing reads. A side question does not end a row, a branch
-	// without a reward has no loss, and a search can fork at notes.
-	RulesOfOneLoop = 5
-	// RulesOfFusedArithmetic: the embedded engine computes a large model with fused multiply-add.
-	RulesOfFusedArithmetic = 6
-	// RulesOfPlainLoops: an environment gets the row, the text and the values that a plain loop would give it, and
-	// what only observes a rollout changes none of its rewards.
-	RulesOfPlainLoops = 7
-	// RulesOfClosedLists: a value of the user's code is read by a closed list of forms, and a column that a row lacks
-	// takes the parameter's default.
-	RulesOfClosedLists = 8
-)
+const Rules = 8
 
 // File is run.json. It describes the run and is written once.
 type File struct {
@@ -75,9 +48,6 @@ type File struct {
 	Reused rollout.RunID `json:"reused_run_id,omitempty"`
 	// ReusedDir is the absolute path of its folder.
 	ReusedDir string `json:"reused_dir,omitempty"`
-	// ReusedOnlyReplies says that methods are called again. Rules cannot say that, because the run takes its Rules from
-	// the reused run.
-	ReusedOnlyReplies bool `json:"reused_only_replies,omitempty"`
 	// Predecessors names the unfinished runs after which this one has started over, the oldest first. Their folders
 	// are beside its own.
 	Predecessors []string `json:"predecessors,omitempty"`
@@ -89,21 +59,10 @@ type File struct {
 	Version  string            `json:"focus_version"`
 	// Rules is the constant [Rules] of the program that began the run, or 0.
 	Rules int `json:"rules,omitempty"`
-	// RootWeights has an entry for each source that had tasks at the start. It is nil if the run counts the rollouts of
-	// each tree instead. Rules cannot say that, because a new run takes the Rules of the run that it reuses.
+	// RootWeights has an entry for each source that had tasks at the start.
 	RootWeights map[string]RootWeight `json:"root_weights,omitzero"`
 	// Teachers are by their keys in the job.
 	Teachers map[string]Teacher `json:"teachers,omitempty"`
-}
-
-// EarlierRewards reports whether the run calls reward functions as before [RulesOfDeclarations]. A run that takes
-// only the replies of an older one does not, because a new reward is the usual reason to reuse them.
-func (f File) EarlierRewards() bool { return f.Rules < RulesOfDeclarations && !f.ReusedOnlyReplies }
-
-// EarlierEpisodes reports whether rewards and estimators get their episodes as before [RulesOfPlainLoops]. A later run
-// that reuses the replies of such a run does not. It has the same Rules, but only it has RootWeights.
-func (f File) EarlierEpisodes() bool {
-	return f.Rules < RulesOfPlainLoops && (f.Reused == "" || f.RootWeights == nil)
 }
 
 // RootWeight is the stored form of engine.RootWeight.

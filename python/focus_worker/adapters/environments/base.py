@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Protocol
 from ...boundary.declarations import Guesses
 from ...boundary.signatures import Signature
 from ...boundary.tools import self_names
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import FRAME, Call
 
 if TYPE_CHECKING:
@@ -94,14 +93,13 @@ class Environment:
             await call.run(state.__exit__, None, None, None)
         elif "aclose" not in self.methods and has_aclose(type(state)):
             await call.run(state.aclose)
-        elif hasattr(state, "__aexit__") and not Legacy.no_async_close:
+        elif hasattr(state, "__aexit__"):
             await call.run(state.__aexit__, None, None, None)
 
 
 def has_aclose(kind: type) -> bool:
     """Says whether a class has a method `aclose` that releases what it holds."""
-    exists = callable(getattr(kind, "aclose", None))
-    return exists and not Legacy.no_async_close and not needs_arguments(kind, "aclose")
+    return callable(getattr(kind, "aclose", None)) and not needs_arguments(kind, "aclose")
 
 
 def needs_arguments(kind: type, name: str) -> bool:
@@ -109,8 +107,8 @@ def needs_arguments(kind: type, name: str) -> bool:
 
 
 def as_written() -> bool:
-    """Says whether focus adds nothing to the convention: the job names one, or an earlier release began the run."""
-    return bool(FRAME.get().get("convention") or FRAME.get().get("earlier"))
+    """Says whether focus adds nothing to the convention, because the job names one."""
+    return bool(FRAME.get().get("convention"))
 
 
 def sample(make: Callable[..., object], options: Options) -> Any:

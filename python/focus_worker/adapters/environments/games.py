@@ -13,7 +13,6 @@ from ...boundary.signatures import Signature
 from ...boundary.tools import is_method, self_names
 from ...boundary.values import native
 from ...legacy.games import returns_game_step, returns_one_value, used_by
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import Unsupported
 from .base import needs_arguments
 from .textworld import is_own_step
@@ -41,7 +40,7 @@ def role_of_step(kind: type) -> tuple[str, str]:
     # A tool such as step(direction) takes one text too, so only a parameter named `reply` shows a game. If that
     # method returns no step of a game, its first call fails with a message.
     names_reply = "reply" in Signature.of(step).names and "Args:" not in (step.__doc__ or "")
-    if (hinted == GAME or names_reply) and not returns_one_value(step) and not Legacy.undeclared_games:
+    if (hinted == GAME or names_reply) and not returns_one_value(step):
         return GAME, ""
     return TOOL, (
         f"focus takes {name} for a tool, because it cannot see that it returns a text, a reward and whether the game "
@@ -118,7 +117,7 @@ def methods_beside_step(kind: type, guesses: Guesses) -> tuple[list[str], list[s
 
 def gem_bases(kind: type) -> list[type]:
     """Returns the classes of the package GEM among a class and its bases."""
-    return [] if Legacy.undeclared_games else [base for base in kind.__mro__ if base.__module__.startswith("gem.")]
+    return [base for base in kind.__mro__ if base.__module__.startswith("gem.")]
 
 
 def with_suffix(kind: type, observation: object, info: object, guesses: Guesses) -> object:

@@ -13,7 +13,6 @@ from ...boundary.messages import add_observation, observation_for_wire, prompt_o
 from ...boundary.metrics import metrics_of
 from ...boundary.results import as_score
 from ...boundary.signatures import Signature, is_async
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import FRAME, Call, Unsupported
 from .base import Options, as_written, packages_of, sample
 from .games import (
@@ -55,11 +54,11 @@ class Gymnasium(WithTools):
         if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
             self.tasks = "rows"  # `reset` asks for columns
         takes_columns = reset.keywords or bool(set(reset.names) - {"seed"})
-        self.either = takes_columns and not reset.missing({"seed", "options"}) and not Legacy.reset_gets_all_columns
+        self.either = takes_columns and not reset.missing({"seed", "options"})
         only_named = as_written() or "gymnasium" in packages_of(self.kind)
         tools, self.unused = methods_beside_step(self.kind, Guesses() if only_named else self.guesses)
         named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
-        if FRAME.get().get("earlier") or not named and only_named:
+        if not named and only_named:
             tools, self.unused = [], tools + self.unused
         self.offer(tools, made)
         self.waits = self.waits or is_async(made.step)
@@ -88,8 +87,6 @@ class Gymnasium(WithTools):
     def columns_of(self, frame: Frame) -> dict[str, object]:
         """Returns the columns that `reset` is offered."""
         row = dict(frame.get("row") or {})
-        if Legacy.reset_gets_all_columns:
-            return row if self.tasks == "rows" else {}
         # `open` passes the task's seed, cut to the range of NumPy. A game that refuses `options` is one of GEM.
         if self.tasks == "seeds" or "options" in self.reset.refused:
             row.pop("seed", None)
@@ -115,7 +112,7 @@ class Gymnasium(WithTools):
         result = await call.run(state.step, text if keeps_blanks else text.strip())
         observation, reward, done, info = read_step(state.step, result)
         observation = with_suffix(self.kind, feedback_of(observation), info, self.guesses)
-        if done and isinstance(observation, list) and not observation and not Legacy.any_value_converts:
+        if done and isinstance(observation, list) and not observation:
             observation = None  # the model reads nothing after the end
         reward = self.running_score.reward_of(state, reward)
         answer: StepAnswer = {"messages": observation_for_wire(state.step, observation), "done": done}
@@ -150,11 +147,8 @@ def check_actions(game: object) -> None:
 
 def why_not_scored(game: object) -> str:
     """Says why get_reward is not called in a class with `step` and no tools. Returns "" if it is called."""
-    frame = FRAME.get()
-    if frame.get("convention"):
+    if as_written():
         return "env.convention is gymnasium, and the class has no tools"
-    if frame.get("earlier") or frame.get("step_rewards_only"):
-        return "this run was started by a release that did not call it. A new run calls it"
     get_reward = getattr(game, "get_reward", None)
     if not callable(get_reward) or Signature.of(get_reward).missing({}):
         return "it is no method without parameters"

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from ...boundary.results import as_number
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import Call
 from .base import Environment, Options, tasks_wanted
 
@@ -43,8 +42,6 @@ class ReasoningGym(Environment):
         from reasoning_gym.utils import extract_answer
 
         answer = extract_answer(text)
-        if Legacy.untagged_answer_counts:
-            answer = answer or text.strip()
         score = await call.run(lambda: self.dataset.score_answer(answer, self.dataset[state]))
         outcome = as_number(self.dataset.score_answer, score)
         return {"messages": [], "done": True, "outcome": outcome}

@@ -12,7 +12,6 @@ from ...boundary.defaults import lacks, warn_of_empty_cells
 from ...boundary.forms import warn
 from ...boundary.hints import MAX_WRAPPERS
 from ...boundary.signatures import Signature
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import Call, Unsupported
 from .base import OpenAgain, packages_of
 
@@ -62,7 +61,7 @@ class Reset:
     def refused_keyword(self, error: TypeError) -> str:
         """Returns the keyword that another function has refused, or "" if the error is a fault of the class."""
         found = REFUSED_KEYWORD.search(str(error))
-        if not found or Legacy.reset_gets_all_columns:
+        if not found:
             return ""
         # Outside of Gymnasium and TextArena, **row asks for columns. So Config(**row) must fail on a misspelt column.
         return found[2] if found[1] == "reset" or packages_of(self.kind) & {"gymnasium", "textarena"} else ""
@@ -114,7 +113,7 @@ def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: ob
         and (frame.get("parts") or "pictures" not in signature.optional)
     ):
         offered["pictures"] = task_pictures(frame)
-    for name in () if Legacy.columns_replace_bound else bound_keywords(state.reset):
+    for name in bound_keywords(state.reset):
         offered.pop(name, None)
     missing = signature.missing(offered)
     if missing and frame["op"] == "probe":  # with the first row of the job

@@ -9,7 +9,6 @@ from ...boundary.forms import as_flag, converted, only_item, refusal, unclear_fl
 from ...boundary.messages import messages_in
 from ...boundary.pictures import has_picture
 from ...boundary.results import text_of
-from ...runtime.behaviors import Legacy
 from .base import packages_of
 
 FIVE_VALUES = "observation, reward, terminated, truncated, info"
@@ -28,14 +27,14 @@ def read_step(step: object, result: object) -> Step:
         raise TypeError(
             f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends"
         )
-    if "reward" in getattr(result, "_fields", ())[2:] and not Legacy.any_value_converts:
+    if "reward" in getattr(result, "_fields", ())[2:]:
         raise refusal(step, "its result", result, f"focus reads it by position. Use the order {FIVE_VALUES}")
     observation, reward, *flags = result
     info = flags.pop() if len(flags) > 1 else None
     done = any([as_flag(step, "an end flag", flag) for flag in flags])  # noqa: C419 - each flag must be read
     if len(result) > 5:
         converted(step, "its result", result, f"focus takes the further values for end flags. Return {FIVE_VALUES}")
-    if info is None or type(info) is dict or Legacy.any_value_converts:
+    if info is None or type(info) is dict:
         return Step(observation, reward, done, info)
     truncated = only_item(info)
     if len(result) > 4 or not isinstance(truncated, bool):
@@ -67,7 +66,7 @@ def read_reset(reset: object, result: object) -> tuple[object, object]:
 
 def info_of(function: object, info: object) -> object:
     """Reads a dict, also alone in a list, or None."""
-    item = info if Legacy.any_value_converts else only_item(info)
+    item = only_item(info)
     if item is None or isinstance(item, Mapping):
         return item
     advice = (

@@ -11,7 +11,6 @@ from ...boundary.messages import Message, add_observation, for_wire, prompt_of
 from ...boundary.metrics import metrics_of
 from ...boundary.pictures import has_picture, is_picture
 from ...boundary.results import as_number
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import Call
 from .base import Environment, Options, sample
 from .resets import Reset
@@ -45,15 +44,12 @@ class TextArena(Environment):
         reset, usual = self.reset.signature, {"num_players", "seed"}
         if reset.missing(usual):
             self.tasks = "rows"
-        elif not Legacy.raw_arena_games:
+        else:
             self.either = reset.keywords or bool(set(reset.names) - usual)
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)
         usual = {"num_players": 1, "seed": frame["seed"]}
-        if Legacy.raw_arena_games:
-            await call.run(state.reset, **usual)
-            return state, await call.run(self.events, state)
         row = {name: value for name, value in (frame.get("row") or {}).items() if name not in usual}
         await self.reset.run(call, state, frame, row, **usual)
         return state, opening_of(prompt_of(frame), await call.run(news_of, state))
@@ -91,8 +87,6 @@ def named_game(name: str, /, **options: object) -> Any:
     """Makes the game that TextArena has registered under a name, with an EventRecorder inside of its wrappers."""
     import textarena
 
-    if Legacy.raw_arena_games:
-        return textarena.make(name.removesuffix("-raw") + "-raw", **options)
     game = innermost = textarena.make(name, **options)
     if isinstance(game, textarena.Wrapper):
         while isinstance(innermost.env, textarena.Wrapper):
@@ -132,7 +126,7 @@ def opening_of(prompt: list[Message], shown: object) -> list[Message]:
 
 def reward_of(reward: object, info: Mapping[str, object]) -> object:
     """Returns the reward of a game. After an invalid move, Countdown and other games swap the reward and the reason."""
-    if isinstance(reward, str) and not Legacy.arena_reward_as_given:
+    if isinstance(reward, str):
         with suppress(KeyError, ValueError):
             return float(str(info["reason"]).removeprefix("Invalid Move: "))
     return reward

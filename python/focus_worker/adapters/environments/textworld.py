@@ -7,7 +7,6 @@ from typing import Any
 
 from ...boundary.forms import converted
 from ...boundary.results import as_number
-from ...runtime.behaviors import Legacy
 
 SCORE = "_focus_score"  # an attribute of TextWorld's object, so that a copy of the game has it too
 ADVICE = (
@@ -46,7 +45,7 @@ def has_own_steps(game: object) -> bool:
 
 def feedback_of(observation: object) -> object:
     """Returns the text of a GameState. Its other keys have the walkthrough."""
-    if isinstance(observation, dict) and is_textworld(type(observation).__module__) and not Legacy.any_value_converts:
+    if isinstance(observation, dict) and is_textworld(type(observation).__module__):
         return observation["feedback"]
     return observation
 
@@ -70,7 +69,7 @@ class RunningScore:
 
     def reward_of(self, game: Any, returned: object) -> object:
         """Returns the reward of a move for the second value of `step`."""
-        if self.is_own and not Legacy.running_scores_add_up:
+        if self.is_own:
             owner = game.step.__self__
             score = as_number(game.step, returned) or 0.0
             gain = score - getattr(owner, SCORE, 0.0)

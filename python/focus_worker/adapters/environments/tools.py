@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import functools
 import inspect
-from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 from ...boundary.forms import converted, listed_flag
@@ -17,7 +15,6 @@ from ...boundary.tools import self_names
 from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
 from ...legacy.tools import json_use
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import Call, Limit, Unsupported
 from .base import Environment, as_written, has_aclose, needs_arguments, sample
 
@@ -66,8 +63,6 @@ class WithTools(Environment):
             return {**tool_result(name, {"error": str(error)}), "refused": True}
         except (Exception, SystemExit) as error:  # TRL shows the message to the model, and the episode goes on
             # A tool can run code of the model. If sys.exit() cost the reward, the model could escape a bad one with it.
-            if isinstance(error, SystemExit) and Legacy.exit_fails_tool:
-                raise
             message = f"SystemExit: {error.code}" if isinstance(error, SystemExit) else str(error)
             broke = describe(error)
             if broke["kind"] in ("short", "job"):
@@ -80,7 +75,7 @@ class WithTools(Environment):
         # The attribute `done` lets a tool end the episode, which TRL cannot do. Only a boolean counts, because a class
         # can also have a tool, a list or a counter of this name.
         done = getattr(state, "done", None)
-        if (done if Legacy.done_is_plain_bool else native(done)) is True:
+        if native(done) is True:
             try:
                 return {**answer, "done": True, **await self.outcome(call, state), **blamed}
             except Limit:  # if this error were raised, the model would read that its tool was too slow
@@ -97,8 +92,7 @@ class WithTools(Environment):
         method = getattr(state, name) if name in self.methods else self.functions.get(name)
         if method is None:
             raise BadArgument(f"Tool {name} not found.")
-        run = functools.partial(run_with_clash, call) if Legacy.tool_arguments_clash else call.run
-        return self.typed[name].call(run, method, arguments)
+        return self.typed[name].call(call.run, method, arguments)
 
     async def outcome(self, call: Call, state: object) -> StepAnswer:
         if not hasattr(state, "get_reward"):
@@ -114,7 +108,7 @@ def has_schemas(kind: type) -> bool:
 
     Either method alone is an ordinary tool, such as `schemas` of a database.
     """
-    if Legacy.schemas_is_tool or not all(callable(getattr(kind, name, None)) for name in ("schemas", "operation")):
+    if not all(callable(getattr(kind, name, None)) for name in ("schemas", "operation")):
         return False
     parameters = Signature.of(kind.operation).missing(self_names(kind, "operation"))  # type: ignore[attr-defined]
     return parameters[1:] in (["arguments"], ["args"]) and not needs_arguments(kind, "schemas")
@@ -126,13 +120,6 @@ def schemas_of(game: Any) -> list[ToolSchema]:
         return checked_schemas(game.schemas(), source)
     except AttributeError as error:
         raise Unsupported(f"{source} runs once, before any reset: {error}. Set that in __init__") from None
-
-
-def run_with_clash(call: Call, method: Callable[..., object], /, *args: object, **named: object) -> Awaitable[object]:
-    """Runs a tool as release 0.6.0 did, in which the model read this error for a parameter `function`."""
-    if "function" in named:
-        raise TypeError("Call.run() got multiple values for argument 'function'")
-    return call.run(method, *args, **named)
 
 
 def tool_result(name: str, result: object) -> StepAnswer:

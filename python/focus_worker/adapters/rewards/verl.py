@@ -7,7 +7,6 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 from ...boundary.reward_texts import Named
-from ...runtime.behaviors import Legacy
 from .base import Convention
 
 if TYPE_CHECKING:
@@ -49,6 +48,6 @@ def extra_info(sample: Sample) -> object:
     # For verl, the prompt is one turn, each reply is one, and all results of a reply together are one.
     roles = (message["role"] == "assistant" for message in sample["completion"])
     turns = [is_reply for is_reply, _ in itertools.groupby(roles)]
-    if turns and not turns[-1] and not Legacy.last_results_are_turn:
+    if turns and not turns[-1]:
         turns.pop()  # verl's tool loop ends with a reply, also at a limit, so it never counts what comes after that
     return {**info, "num_turns": 1 + len(turns), "rollout_reward_scores": {}}

@@ -20,7 +20,6 @@ from ...boundary.forms import converted, listed_flag, shown, warn
 from ...boundary.records import is_enum
 from ...boundary.signatures import is_async
 from ...boundary.values import native
-from ...runtime.behaviors import Legacy
 from ...runtime.calls import Unsupported
 from ..loading import definition_of
 
@@ -112,7 +111,7 @@ def wants_final_answer(manager: ContextManager) -> bool:
     flag = listed_flag(given)
     if flag is None:
         warn(f"`final_answer` of the manager is {shown(given)}. focus takes it for {bool(given)}. Write True or False")
-    return bool(given) if flag is None or Legacy.any_value_converts else flag
+    return bool(given) if flag is None else flag
 
 
 def tool_names(kind: type) -> list[str]:
