@@ -16,7 +16,7 @@ import (
 
 // Compact lets the context manager compact the conversation; of a list, the first one that does not
 // decline. If all decline, or a reply in segments is open, the conversation does not change. If a fold gives no usable
-// summary, the rollout ends as fold_failed and keeps the turns of the fold; but see [Config].MaxFoldFailures.
+// summary, the rollout keeps its turns, and goes on unfolded or ends as fold_failed; see [Config].MaxFoldFailures.
 //
 // A rollout that has ended keeps its turns, its stop reason and its reward. Only its conversation changes.
 func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
@@ -122,8 +122,7 @@ func (st *step) takeFailure(ctx context.Context, m *compactor, c *contexts.Compa
 		bad = new(*bad) // the manager may share its error between rollouts
 		bad.Turns = st.turnsOfFold(asked, bad.Turns)
 		if st.mayGoOnUnfolded(m, c, bad) {
-			st.discardNotes(m, bad)
-			return errOnlyAsked
+			return st.discardNotes(m, bad)
 		}
 		st.appendFold(m, folds(s, bad.Turns, rollout.Span{End: s.Messages.Len()}, false))
 		st.endChain()
@@ -276,7 +275,9 @@ type question struct {
 	begin        string
 	beginsAnswer bool
 	skipped      int
-	callsAfter   *rollout.State
+	// reasonsFreely says that MaxTokens counts only the ids after the reasoning.
+	reasonsFreely bool
+	callsAfter    *rollout.State
 	// record gets the turns of [Agent.Run]. It is nil if the caller records them.
 	record *contexts.Asked
 }
@@ -298,6 +299,13 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 	cfg.spent += d.Spent
 	cfg.inPlace = d.InPlace
 	cfg.question = &question{skipped: d.Skipped, callsAfter: d.CallsAfter}
+	switch a.stretchOf(&d) {
+	case contexts.StretchReasoning:
+		cfg.question.reasonsFreely = true
+	case contexts.StretchReply:
+		cfg.MaxTokens = 0
+	case contexts.NoStretch:
+	}
 	if !d.Unrecorded {
 		cfg.question.record = a.cfg.asked
 	}

@@ -49,20 +49,19 @@ type Config struct {
 	// Arrays names the arrays that each reply must have; see [policy.Abilities].CheckArrays.
 	Arrays []string
 	// MaxSteps is the most turns and compactions of a rollout. The final answer
-	// is one more. Default 16.
+	// is one more. Default [DefaultMaxSteps], at which a rollout counts as truncated even with a final answer.
 	//
 	// In a job file:
 	// MaxSteps is the maximum number of turns of one rollout. Each reply counts, and so does each fold, except masking
-	// and folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default 16, and 50
-	// with `env: terminal`.
+	// and folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default: a safety
+	// limit of 500, at which the rollout counts as truncated.
 	MaxSteps int `key:"max_steps" negative:"refuse"`
-	// MaxTokens is the most ids of one reply. Default 512, and with segments as many as MaxSteps of
-	// them have. Where each chunk is a step, it limits the chunk; see [contexts.Segments].
+	// MaxTokens is the most ids of one reply. Default: all the room in its context. Where each chunk is a step, it
+	// limits the chunk; see [contexts.Segments].
 	//
 	// In a job file:
-	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward:
-	// tests`. With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk counts
-	// as a turn, the key limits the chunk.
+	// MaxTokens is the maximum number of tokens of one reply. Default: all the room in its context. Where each chunk of
+	// `context: segments` counts as a turn, the key limits the chunk.
 	MaxTokens int `key:"max_tokens" negative:"refuse"`
 	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
 	// only a chunk of it. Default: no limit.
@@ -103,12 +102,13 @@ type Config struct {
 	// MaxParseFailures ends a rollout after this many replies in a row that cannot be
 	// used. Default 3. A negative number means no limit.
 	MaxParseFailures int `key:"max_parse_failures"`
-	// MaxFoldFailures is how many folds in a row with unusable notes end the rollout. Default 1. After fewer, it goes
-	// on unfolded if its context has room. Such a fold costs no step, and its turns stay as rejected ones.
+	// MaxFoldFailures is how many folds in a row with unusable notes end the rollout. After fewer, it goes on unfolded
+	// if its context has room. Such a fold costs no step, and its turns stay as rejected ones. Default: no limit, and
+	// such notes get a penalty.
 	//
 	// In a job file:
 	// MaxFoldFailures ends a rollout after this many folds in a row whose notes cannot be used. After fewer, it goes on
-	// unfolded while its context has room. Default 1.
+	// unfolded while its context has room. Default: no limit, and such notes get a penalty.
 	MaxFoldFailures int `key:"max_fold_failures,omitempty" negative:"refuse"`
 	// GenerateTimeout is the time limit of one generate request; 0 is no limit.
 	//
@@ -161,8 +161,8 @@ type scorer interface {
 
 // Defaults of a [Config].
 const (
-	DefaultMaxSteps         = 16
-	DefaultMaxTokens        = 512
+	// DefaultMaxSteps is only a safety limit, which ends a rollout that loops.
+	DefaultMaxSteps         = 500
 	DefaultMaxParseFailures = 3
 	DefaultFinalInstruction = "No steps are left. Reply with your final answer now, in words and without calling a tool."
 )
@@ -178,6 +178,8 @@ type Agent struct {
 	parsers *taskParsers
 	// segments says where replies are cut into segments that cost no step, or is nil.
 	segments *contexts.Segmentation
+	// unchosen names the limits that only have their default.
+	unchosen unchosenLimits
 	// action is the kind of action that the context manager needs, or empty.
 	action  rollout.ActionKind
 	manager *abilities
@@ -223,23 +225,11 @@ func New(cfg Config) (*Agent, error) {
 // fill sets the defaults. Those of the context manager come first.
 func (a *Agent) fill() {
 	c := &a.cfg
-	if c.MaxSteps == 0 {
-		c.MaxSteps = DefaultMaxSteps
-	}
+	a.unchosen.steps = c.MaxSteps == 0
+	c.MaxSteps = cmp.Or(c.MaxSteps, DefaultMaxSteps)
 	d := a.chooseSegments()
 	a.action = d.Action
-	if a.action == rollout.ActionTokenChunk {
-		c.MaxTokens = cmp.Or(c.MaxTokens, d.MaxTokens)
-	}
-	if c.MaxTokens == 0 {
-		c.MaxTokens = DefaultMaxTokens
-	}
-	if d.MaxTokens > 0 {
-		c.MaxTokens = min(c.MaxTokens, d.MaxTokens)
-	}
-	if c.MaxReplyTokens > 0 {
-		c.MaxTokens = min(c.MaxTokens, c.MaxReplyTokens)
-	}
+	a.fillReplyLimit(d.MaxTokens)
 	if a.segments != nil {
 		c.MaxReplyTokens = c.MaxTokens
 	}

@@ -41,7 +41,8 @@
 //   - A whole reply costs one step, and so does a fold. Segments and the final answer cost none.
 //   - A manager is free if its folds need no step; see [contexts.WithoutStep] and [contexts.Schedule].
 //   - A reply may have the least of MaxTokens and of what the rollout, the training sequence (MaxResponseTokens) and
-//     the window have left. The environment also gets a reply that one of them has cut.
+//     the window have left. Without MaxTokens, only the others count. The environment also gets a reply that one of
+//     them has cut.
 //   - Of each limit, a reply needs the lesser of MaxTokens and an eighth. The context is tight if the window or the
 //     training sequence has less than that left, and full if one of them has nothing left.
 //   - Notes are cut so that a reply has its need of MaxRolloutTokens, or half of the remaining tokens if that is less.

@@ -26,7 +26,7 @@ func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (_ *
 		from = a.cfg.Replies
 	}
 	earlier := x.askForArrays(&sp)
-	c, hit, err := x.sampleToStop(gctx, from, sp)
+	c, hit, err := x.sampleToStop(gctx, from, &sp)
 	if err != nil {
 		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", x.Place, x.task.ID, x.branch, a.asTimeout(ctx, err))
 	}

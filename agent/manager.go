@@ -36,6 +36,8 @@ type compactor struct {
 	tokenLimit, maxNotes func(contexts.Agent) int
 	mustRelieve          func(*contexts.Compaction) bool
 	planner              planner
+	// penaltyCap limits the sum of the penalties for a rollout's notes. It is nil if there is no limit.
+	penaltyCap *float64
 }
 
 // These are single methods of a manager. A wrapper can have one of them without the others.
@@ -132,6 +134,9 @@ func newCompactor(methods contexts.Compactor, member contexts.Member, position i
 		c.cost = noStep
 	case schedule.StepOnlyIfAsked:
 		c.cost = stepIfAsked
+	}
+	if m, ok := contexts.As[interface{ PenaltyCap() *float64 }](manager); ok {
+		c.penaltyCap = m.PenaltyCap()
 	}
 	if m, ok := contexts.As[contexts.Reliever](manager); ok {
 		c.relieve = m.Relieve

@@ -207,9 +207,10 @@ func (a *Agent) checkpointOf(s rollout.State, branchable bool) Checkpoint {
 }
 
 // Bounds returns the most generate requests and sampled ids that an expansion
-// from s can take, without those of folds.
+// from s can take, without those of folds. Without MaxSteps it counts 16 steps, and without MaxTokens 512 ids for a
+// reply, so the expansion can then take more.
 func (a *Agent) Bounds(s rollout.State, decisions int) (turns, tokens int) {
-	b := a.cfg.budgetOf(&s)
+	b := a.usualBudget(&s)
 	turns = b.replies()
 	tokens = min(turns*b.maxTokens, max(0, b.tokens.left()))
 	perTurn := b.maxTokens

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"slices"
 
 	contexts "focus/context"
@@ -23,7 +24,7 @@ func (a *Agent) chooseSegments() contexts.Defaults {
 		return d
 	}
 	a.segments = &cut
-	a.fillSegmentLimits()
+	a.fillSegmentSize()
 	if d.Action != rollout.ActionTokenChunk {
 		return d
 	}
@@ -55,23 +56,29 @@ func readsChunks(p parser.Parser) bool {
 	return slices.Contains(p.Abilities().Kinds, rollout.ActionTokenChunk)
 }
 
-// fillSegmentLimits sets the size of a segment, and the limit of a whole reply.
-func (a *Agent) fillSegmentLimits() {
+// fillSegmentSize sets the size of a segment.
+func (a *Agent) fillSegmentSize() {
 	c := &a.cfg
-	if a.segments.Tokens == 0 {
-		// The manager names no size for a segment. It continues each truncated reply, so the agent's MaxTokens becomes
-		// the size of a segment.
-		a.segments.Tokens = c.MaxTokens
-		c.MaxTokens = 0
+	if a.segments.Tokens != 0 {
+		return
 	}
-	if a.segments.Tokens == 0 {
-		a.segments.Tokens = DefaultMaxTokens
+	// The manager names no size for a segment. It continues each truncated reply, so the agent's MaxTokens becomes
+	// the size of a segment.
+	isChosen := c.MaxTokens != 0 && !a.unchosen.steps
+	a.segments.Tokens = cmp.Or(c.MaxTokens, usualReplyTokens)
+	c.MaxTokens = 0
+	if isChosen {
+		c.MaxTokens = max(usualReplyTokens, a.longestInSegments())
 	}
-	if c.MaxTokens == 0 {
-		// By default, a reply may be as long as it could be if each segment were a step. So adding a tool to a job does
-		// not shorten its replies.
-		c.MaxTokens = max(DefaultMaxTokens, min(c.MaxSteps, maxDefaultReply/a.segments.Tokens+1)*a.segments.Tokens)
+}
+
+// longestInSegments returns how long a reply could be if each of its segments were a step, or 0 without segments. A
+// manager can fold inside a reply, so the context length is not enough as its safety limit.
+func (a *Agent) longestInSegments() int {
+	if a.segments == nil {
+		return 0
 	}
+	return min(a.cfg.MaxSteps, maxDefaultReply/a.segments.Tokens+1) * a.segments.Tokens
 }
 
 // maxDefaultReply bounds the default token limit of a reply in segments. It is longer than any context, and keeps the

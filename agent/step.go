@@ -199,6 +199,10 @@ func (st *step) sample(ctx context.Context) error {
 	if err := st.apply(ctx, taken); err != nil {
 		return err
 	}
+	if st.wanted == byBudget && st.wantsAnswer() && st.agent.unchosen.steps {
+		// The safety limit has forced this answer.
+		st.state.Truncated = true
+	}
 	if st.wantsAnswer() && !ended(st.state) {
 		return st.agent.end(ctx, st.state, rollout.StopMaxSteps, nil)
 	}

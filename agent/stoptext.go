@@ -159,12 +159,16 @@ func endOf(ends []int, n int) int {
 
 // sampleToStop samples a reply, and ends it at the id that completes its first stop string or loop. A policy can stop
 // later than that, or not at all. It can also stop at a string that does not count; the reply then goes on.
-func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp rollout.SamplingParams) (rollout.Completion, stopHit, error) {
-	c, err := from.Generate(ctx, x.Prompt, sp)
+// If the reply reasons freely, sampleToStop raises the limit in sp by the ids of the reasoning.
+func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp *rollout.SamplingParams) (rollout.Completion, stopHit, error) {
+	c, err := from.Generate(ctx, x.Prompt, *sp)
 	if err != nil {
 		return c, stopHit{}, err
 	}
-	if len(sp.StopStrings) == 0 {
+	isStretched := func() bool {
+		return x.reasonsFreely() && c.Finish == rollout.FinishLength && len(c.Tokens) >= sp.MaxTokens
+	}
+	if len(sp.StopStrings) == 0 && !isStretched() {
 		x.cutAtPictureToken(&c)
 		looped := x.cutAtLoop(&c)
 		return c, stopHit{looped: looped}, nil
@@ -187,17 +191,21 @@ func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp rollout.Sa
 			}
 			return c, hit, nil
 		}
-		if c.Finish != rollout.FinishStop || c.Matched >= 0 {
+		stoppedEarly := c.Finish == rollout.FinishStop && c.Matched < 0 && len(sp.StopStrings) > 0
+		if !stoppedEarly && !isStretched() {
 			return c, stopHit{}, nil
 		}
-		// The server has stopped at a string that does not count. The reply counts as truncated, unless there is room
-		// to sample the rest.
+		if x.reasonsFreely() {
+			sp.MaxTokens = max(len(c.Tokens), x.limitAfterReasoning(search, c.Tokens))
+		}
+		// The server has stopped at a string or a limit that does not count. The reply counts as truncated, unless there
+		// is room to sample the rest.
 		c.Finish = rollout.FinishLength
-		next := restOf(sp, &c)
+		next := restOf(*sp, &c)
 		if next.MaxTokens < 1 {
 			return c, stopHit{}, nil
 		}
-		if reasons {
+		if reasons && len(sp.StopStrings) > 0 {
 			// Inside the reasoning, the server stops only at the closing tag or at the end of a segment. With the stop
 			// string "\n", each line of the reasoning would otherwise cost a request.
 			next.StopStrings = append([]string{search.tags.Close}, search.segmentStops...)

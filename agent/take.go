@@ -135,6 +135,7 @@ func (x *exchange) parameters() rollout.SamplingParams {
 	c := &x.agent.cfg
 	sp := c.Sampling
 	sp.MaxTokens = x.budget.room()
+	sp.OpenEnded = x.agent.unchosen.tokens && x.MaxTokens == 0
 	sp.StopIDs = x.agent.can.StopIDs
 	sp.StopStrings = x.Stop
 	sp.MaxRepeated = c.MaxRepeatedTokens
@@ -149,6 +150,7 @@ func (x *exchange) parameters() rollout.SamplingParams {
 	// shows whether the context length or the size of a segment has ended it.
 	if x.segments.Tokens < x.budget.window.left() {
 		sp.MaxTokens = min(sp.MaxTokens, x.segments.Tokens)
+		sp.OpenEnded = false
 	}
 	return sp
 }

@@ -18,7 +18,8 @@ type Question struct {
 	// the tools of the task and continues the rollout's ids. It can also continue the previous question, with an
 	// assistant message that has the content of that reply.
 	Messages []rollout.Message
-	// MaxTokens is the token limit of the reply to the question. Default: [Compaction.QuestionTokens].
+	// MaxTokens is the token limit of the reply to the question. Default: [Compaction.QuestionTokens] after the
+	// reasoning, and with tools all the room in the context; see [Derivation].Stretch.
 	MaxTokens int
 	// Untrained keeps the reply out of training: its turn gets a training sequence of its own, which is
 	// marked as not valid.
@@ -98,6 +99,10 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	if r.isOrdered && c.Asked.HasEnded {
 		return earlier, ErrEnded
 	}
+	stretch := stretchOfNotes(q.MaxTokens)
+	if q.MaxTokens == 0 && (q.Acts || len(q.Tools) > 0) {
+		stretch = StretchReply // a sub-agent's reply can be a call that writes a whole file
+	}
 	if err := c.complete(&q); err != nil {
 		return earlier, err
 	}
@@ -119,7 +124,7 @@ func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Questio
 	longest := prompt.Tokens.Len() + len(q.Begin) + q.MaxTokens
 	inPlace := from != nil && (from.InPlace || from.Tag == rollout.TagTask && c.sequenceHolds(longest))
 	own := inquiry{
-		c: c, env: foldEnv{ToolEnv: foldTools(), shown: tools}, maxTokens: q.MaxTokens, question: q,
+		c: c, env: foldEnv{ToolEnv: foldTools(), shown: tools}, maxTokens: q.MaxTokens, stretch: stretch, question: q,
 		prompts: appending{first: prompt, after: len(earlier)}, inPlace: inPlace && (q.Separate || !q.Untrained),
 		skipped: r.number - 1 - len(earlier), variant: r.variant, spent: spent,
 	}

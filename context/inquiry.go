@@ -17,8 +17,9 @@ type inquiry struct {
 	env       foldEnv
 	workspace rollout.Workspace
 	sampling  *rollout.SamplingParams
-	// maxTokens is the token limit of each reply in the inquiry.
+	// maxTokens is the token limit of each reply in the inquiry, and stretch says how far a reply may go beyond it.
 	maxTokens int
+	stretch   Stretch
 	// steps is the number of replies that may come before the notes are demanded. With 0, the first reply ends the
 	// inquiry, whatever it says.
 	steps int
@@ -43,7 +44,7 @@ func (q *inquiry) ask(ctx context.Context, messages []rollout.Message, earlier .
 	rs := &q.c.Rollout
 	runner, err := q.c.Agent.Derive(q.env, Derivation{
 		Context: q.prompts, InPlace: q.inPlace, Sampling: q.sampling, FinalInstruction: finalNotesInstruction,
-		MaxSteps: len(earlier) + max(1, q.steps), MaxTokens: q.maxTokens, Spent: rs.Generated() + q.spent,
+		MaxSteps: len(earlier) + max(1, q.steps), MaxTokens: q.maxTokens, Stretch: q.stretch, Spent: rs.Generated() + q.spent,
 		Question: &q.question, Skipped: q.skipped, CallsAfter: q.callsAfter, Unrecorded: true,
 	})
 	if err != nil {

@@ -21,6 +21,14 @@ func atMost(tokens, share int) int {
 	return min(tokens, share)
 }
 
+// stretchOfNotes returns how far notes may go beyond their limit. written is the limit that the user has set, or 0.
+func stretchOfNotes(written int) Stretch {
+	if written > 0 {
+		return NoStretch
+	}
+	return StretchReasoning
+}
+
 // windowOf returns the context length of an agent's policy, or 0 if it is unknown. The agent may be nil, because a
 // caller that only tries a trigger need not have one.
 func windowOf(a Agent) int {

@@ -272,6 +272,8 @@ type Derivation struct {
 	MaxSteps        int
 	MaxTokens       int
 	GenerateTimeout time.Duration
+	// Stretch says how far a reply may go beyond MaxTokens. It has no effect if the tokens of the rollout are limited.
+	Stretch Stretch
 	// FinalInstruction is the user message of the final-answer turn; empty means the
 	// agent's default.
 	FinalInstruction string
@@ -292,6 +294,18 @@ type Derivation struct {
 	// its Run samples for a compaction or a context tool joins the rollout.
 	Unrecorded bool
 }
+
+// Stretch says how far a reply may go beyond a limit of tokens that is only a default.
+type Stretch int
+
+const (
+	// NoStretch keeps the limit.
+	NoStretch Stretch = iota
+	// StretchReasoning counts only the tokens after the reasoning. It is for notes, which must fit into the next prompt.
+	StretchReasoning
+	// StretchReply lets the reply use all the room in its context.
+	StretchReply
+)
 
 // Runner plays a rollout from a checkpoint to its end.
 type Runner interface {

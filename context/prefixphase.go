@@ -176,6 +176,7 @@ func (m *PrefixSummary) askForSummary(ctx context.Context, q *inquiry, at Prefix
 // summarize asks the model for the summary.
 func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
 	q := &inquiry{c: &c, env: foldEnv{ToolEnv: foldTools()}, sampling: m.cfg.Sampling, maxTokens: at.MaxTokens}
+	q.stretch = stretchOfNotes(max(m.cfg.MaxReplyTokens, m.cfg.ReserveTokens))
 	record, err := q.beginNotes(ctx)
 	if err != nil {
 		return Result{}, err

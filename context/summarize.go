@@ -26,6 +26,7 @@ type SummarizeConfig struct {
 	MaxPromptTokens int `yaml:"max_prompt_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of each reply during a fold.
 	// Default: the lesser of 2,048 and a quarter of the context length, or an eighth with `in_place` or `guided`.
+	// The default does not count the reasoning, unless `agent.max_rollout_tokens` is set.
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
 	// InPlace asks for the notes at the end of the conversation itself, if there is room. Default false: a new prompt
 	// quotes the conversation.
@@ -77,8 +78,8 @@ type SummarizeConfig struct {
 	// IncludeFoldedGuidance puts an explanation before the notes, which tells the model
 	// what they are. Default true.
 	IncludeFoldedGuidance *bool `yaml:"include_folded_guidance" default:"true"`
-	// PenaltyCap limits the sum of the penalties that one rollout gets for malformed
-	// structured notes. Default: no limit.
+	// PenaltyCap limits the sum of the penalties that one rollout gets for unusable
+	// notes. Default: no limit.
 	PenaltyCap *float64 `yaml:"penalty_cap"`
 }
 
@@ -169,6 +170,9 @@ func NewSummarize(c SummarizeConfig) (*Summarize, error) {
 // Config is the options with the defaults of a long context filled in.
 func (m *Summarize) Config() SummarizeConfig { return m.constructed().cfg }
 
+// PenaltyCap returns the most that the notes of one rollout may be penalised, or nil if there is no limit.
+func (m *Summarize) PenaltyCap() *float64 { return m.constructed().cfg.PenaltyCap }
+
 // CompactsOnOverflow implements [OverflowCompactor].
 func (m *Summarize) CompactsOnOverflow() bool { return m.HasTrigger() }
 
@@ -193,6 +197,7 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	f := &fold{m: m, firstKept: firstKept, inquiry: inquiry{
 		c: &c, env: foldEnv{ToolEnv: foldTools()}, workspace: ws,
 		sampling: m.cfg.Sampling, maxTokens: m.MaxNotesTokens(c.Agent), steps: m.cfg.MaxInteractions,
+		stretch: stretchOfNotes(m.written.MaxReplyTokens),
 	}}
 	notes, err := f.run(ctx)
 	if err != nil {

@@ -18,6 +18,9 @@ type SamplingParams struct {
 	MinP float64 `yaml:"min_p"`
 	// MaxTokens is the most ids that this request may sample; at least 1.
 	MaxTokens int
+	// OpenEnded says that nobody has chosen a limit for one reply. MaxTokens is then only the room that the context or a
+	// budget has, and most replies are far shorter. A policy must not reserve time or memory for all of it.
+	OpenEnded bool `json:",omitempty"`
 	// Seed belongs to this request alone; see [DeriveSeed].
 	Seed int64
 	// StopIDs end the reply. The id that matched is part of the reply.
@@ -33,6 +36,9 @@ type SamplingParams struct {
 	// ArraysFrom is the first position that needs a row in arrays of the prompt; see [Held].
 	ArraysFrom int `json:",omitempty"`
 }
+
+// AssumedWindow is the room of an open-ended reply, in ids, if the policy does not know its context length.
+const AssumedWindow = 1 << 17
 
 // DefaultSampling is temperature 1 without truncation. With these parameters the
 // logprobs of every server mean the same.

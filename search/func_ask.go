@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	defaultQuestionSteps = 8
+	defaultQuestionSteps = 100
 	maxQuestionSteps     = 1024
 )
 
@@ -21,8 +21,8 @@ type Question struct {
 	// Messages is the whole conversation of the question. It is rendered from its text, and sampled ids in it are
 	// ignored. Required.
 	Messages []rollout.Message
-	// MaxTokens is the token limit of each reply to the question. Default: 2,048, or a quarter of the
-	// context length if that is less.
+	// MaxTokens is the token limit of each reply to the question. Default: with Tools, all the room in the context.
+	// Otherwise 2,048 after the reasoning, or a quarter of the context length if that is less.
 	MaxTokens int
 	// Begin is a text with which the reply begins.
 	Begin string
@@ -32,7 +32,7 @@ type Question struct {
 	// the tree, and after its error it can get the same calls again.
 	Tools   []rollout.ToolSchema
 	RunTool func(context.Context, rollout.ToolCall) (string, error)
-	// Steps is how many replies may call tools. Then the policy must answer in words. Default: 8 with Tools.
+	// Steps is how many replies may call tools. Then the policy must answer in words. Default: 100 with Tools.
 	Steps int
 }
 

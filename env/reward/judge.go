@@ -36,8 +36,8 @@ type JudgeConfig struct {
 	Columns []string `yaml:"columns"`
 	// Temperature of the judge. Default 0.
 	Temperature float64 `yaml:"temperature"`
-	// MaxTokens limits the judge's answer, with its reasoning. Default 1024.
-	MaxTokens int `yaml:"max_tokens" default:"1024"`
+	// MaxTokens limits the judge's answer, with its reasoning. Default: as many tokens as the API allows.
+	MaxTokens int `yaml:"max_tokens"`
 	// IgnoreMedia is for a judge that reads only text: it gets no images, and only their numbers stand in their places.
 	// Default false: it sees all images of the rollout.
 	IgnoreMedia bool `yaml:"ignore_media"`
@@ -102,6 +102,9 @@ Give your reasons briefly. End with a line "Score: N", where N is a number from 
 // fault of the policy.
 const judgeGaps = ` It was too long for you, so marks such as "[900 bytes left out]" stand for parts of it. These gaps are not the assistant's doing: do not lower the score for them.`
 
+// usualJudgementTokens is the room that a long episode leaves for the judge's answer, if that has no limit.
+const usualJudgementTokens = 1024
+
 // causeTooLong says that not even the shortest form of an episode fits the context of the judge.
 const causeTooLong = "reward_episode_too_long"
 
@@ -158,7 +161,7 @@ func (j modelJudge) instruction(s Sample, x chatapi.Excerpt) string {
 // ask sends the episode of a sample to the judge, and reports whether it had to be shortened.
 func (j modelJudge) ask(ctx context.Context, s Sample, e chatapi.Episode) (reply chatapi.Reply, shortened bool, err error) {
 	if window := j.client.Window; window > 0 {
-		e.MaxBytes = chatapi.PromptBytes(window, j.MaxTokens) - len(j.instruction(s, chatapi.Excerpt{Shortened: true}))
+		e.MaxBytes = chatapi.PromptBytes(window, cmp.Or(j.MaxTokens, usualJudgementTokens)) - len(j.instruction(s, chatapi.Excerpt{Shortened: true}))
 	}
 	return e.Ask(func(x chatapi.Excerpt) (chatapi.Reply, error) {
 		instruction := j.instruction(s, x)

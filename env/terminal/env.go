@@ -96,8 +96,6 @@ func (e *Env) Abilities() env.Abilities {
 		Probe:            e.probe,
 		Immutable:        true,
 		Moves:            true,
-		MaxSteps:         sandbox.TaskMaxSteps,
-		MaxTokens:        sandbox.TaskMaxTokens,
 		WithoutToolCalls: e.fallBackToFences,
 		UsePictures:      e.usePictures,
 		Terminal:         e.opener(),

@@ -9,13 +9,6 @@ import (
 	"focus/rollout"
 )
 
-// The limits of a rollout of `env: terminal`, unless the job sets its own. A task needs many commands, and some write
-// whole files.
-const (
-	TaskMaxSteps  = 50
-	TaskMaxTokens = 4096
-)
-
 // TaskOpener opens the sandboxes of tasks. It is what an agent program needs of `env: terminal`. That environment
 // is public and sandboxes are not, so it hands this out as its ability Terminal.
 type TaskOpener struct {

@@ -1,6 +1,7 @@
 package openai
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -63,6 +64,9 @@ func (p *Policy) request(prompt policy.Prompt, sp rollout.SamplingParams) (chata
 			return r, fmt.Errorf("%w: %d tokens of %d", policy.ErrContextFull, r.PromptTokens, window)
 		}
 		r.Sampling.MaxTokens = min(sp.MaxTokens, window-r.PromptTokens)
+	}
+	if sp.OpenEnded && p.config.Window == 0 && sp.MaxTokens >= cmp.Or(max(0, p.window()-r.PromptTokens), rollout.AssumedWindow) {
+		r.Sampling.MaxTokens = 0 // only the API knows how much room is left, and how long a reply it allows
 	}
 	if first := r.Messages[0]; first.Role == roleFields && len(r.Messages) > 1 {
 		if err := json.Unmarshal([]byte(first.Content), &r.Fields); err != nil {

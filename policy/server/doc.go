@@ -167,12 +167,13 @@
 //
 // A request gets GenerateTimeout for up to 4,096 tokens of max_tokens, and more in proportion. An attempt
 // also gets at least twice the time of the slowest reply so far. After a timeout the limit doubles, up
-// to five times.
+// to five times. An open-ended reply is sampled in parts of at most 4,096 tokens, so the room in its context
+// does not lengthen the limit. The parts of a hosted model grow with the reply.
 //
 // # What a reply costs
 //
 // A part of a long reply has 512 to 2,048 tokens, so that the reply can move to an emptier replica. With CPU
-// offload, a reply is one request, unless the job cuts loops.
+// offload, a reply is one request, unless it is open-ended or the job cuts loops.
 //
 // A server can sample tokens after a stop string:
 //

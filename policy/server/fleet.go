@@ -38,6 +38,8 @@ type fleet struct {
 	inParts atomic.Bool
 	// continues says that each working replica can continue the reply of another one, even if inParts is false.
 	continues atomic.Bool
+	// agreeOnLogprobs says that all working replicas give the same kind of logprobs, as the parts of a reply must.
+	agreeOnLogprobs atomic.Bool
 
 	mu     sync.Mutex
 	ledger ledger
@@ -79,6 +81,7 @@ func (f *fleet) change(edit func(*ledger)) {
 	if len(up) > 0 { // during an outage the settings stay, so a waiting request gets the same parts and the same ids
 		f.inParts.Store(canShareReplies(up))
 		f.continues.Store(canContinueReplies(up))
+		f.agreeOnLogprobs.Store(agreeOnLogprobs(up))
 	}
 	disableRanks(out)
 	f.working.Store(int32(len(up)))
@@ -92,9 +95,11 @@ func canShareReplies(up []*probeResult) bool {
 // canContinueReplies reports whether each of these servers can continue a reply that another one has begun. They must
 // also give the same kind of logprobs, because a reply has only one kind.
 func canContinueReplies(up []*probeResult) bool {
-	return !slices.ContainsFunc(up, func(s *probeResult) bool {
-		return !s.id.Dialect.Continues || s.id.Dialect.Tempers != up[0].id.Dialect.Tempers
-	})
+	return agreeOnLogprobs(up) && !slices.ContainsFunc(up, func(s *probeResult) bool { return !s.id.Dialect.Continues })
+}
+
+func agreeOnLogprobs(up []*probeResult) bool {
+	return !slices.ContainsFunc(up, func(s *probeResult) bool { return s.id.Dialect.Tempers != up[0].id.Dialect.Tempers })
 }
 
 // all returns the replicas that are listed now.

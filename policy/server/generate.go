@@ -59,6 +59,9 @@ func (g *generator) generate(ctx context.Context, prompt policy.Prompt, sp rollo
 			// has not sampled.
 			req.Max = min(left, max(sp.MaxRepeated, pool.Part(req.Prompt.Len())))
 		}
+		if sp.OpenEnded && g.fleet.agreeOnLogprobs.Load() {
+			req.Max = min(req.Max, g.openEndedPart(len(c.Tokens)))
+		}
 		part, from, err := g.requestToStop(ctx, conv, req, c.Tokens)
 		if len(c.Tokens) > 0 && errors.Is(err, policy.ErrContextFull) {
 			// The server's window is smaller than it says. The parts so far are a reply that was cut at its end.
@@ -98,6 +101,15 @@ func (g *generator) generate(ctx context.Context, prompt policy.Prompt, sp rollo
 	}
 	c.Latency = time.Since(started)
 	return c, nil
+}
+
+// openEndedPart returns the longest part of an open-ended reply that has so many ids already. Each part gets the time
+// limit of a short reply. So a silent server is noticed as soon as with those, and a long reply never runs out of time.
+func (g *generator) openEndedPart(sampled int) int {
+	if d := dialect.Named(g.served.common.Load().Dialect); d != nil && d.Hosted {
+		return max(pool.OpenEndedPart, sampled) // the prompt of each part is paid again, so the parts grow
+	}
+	return pool.OpenEndedPart
 }
 
 // appendPart appends a part to a reply.

@@ -137,7 +137,12 @@ func (sd *sender) timeLimit(req *dialect.Request) time.Duration {
 	if sd.generateTimeout == 0 {
 		return 0
 	}
-	limit := float64(sd.generateTimeout) * max(1, float64(req.Max)/timeoutIDs)
+	ids := req.Max
+	if req.Sampling.OpenEnded {
+		// The room in the context says nothing about the reply, but its length so far does.
+		ids = min(ids, len(req.Earlier))
+	}
+	limit := float64(sd.generateTimeout) * max(1, float64(ids)/timeoutIDs)
 	return time.Duration(min(max(limit, 2*float64(sd.slowest.Load())), math.MaxInt64>>maxTimeouts))
 }
 

@@ -122,10 +122,10 @@ class Tree(ABC):
 
         If the budget is too small for the call, the search ends there.
 
-        max_tokens: The limit of the reply. Default: 2,048, or a quarter of the context length if that is less.
+        max_tokens: The limit of the reply. Default: with `tools`, all the room in the context. Otherwise 2,048 after the reasoning, or a quarter of the context length if that is less.
         begin: A text with which the reply begins.
         tools: Your own functions, which the policy may call.
-        steps: How many replies may call tools, 8 by default. Then the policy must answer in words.
+        steps: How many replies may call tools, 100 by default. Then the policy must answer in words.
         stop: A text, or several. The reply ends after the first that it has.
         """
         raise NotImplementedError

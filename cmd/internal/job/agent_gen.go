@@ -12,12 +12,11 @@ import (
 // package.
 type Agent struct {
 	// MaxSteps is the maximum number of turns of one rollout. Each reply counts, and so does each fold, except masking
-	// and folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default 16, and 50
-	// with `env: terminal`.
+	// and folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default: a safety
+	// limit of 500, at which the rollout counts as truncated.
 	MaxSteps int `yaml:"max_steps"`
-	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward:
-	// tests`. With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk counts
-	// as a turn, the key limits the chunk.
+	// MaxTokens is the maximum number of tokens of one reply. Default: all the room in its context. Where each chunk of
+	// `context: segments` counts as a turn, the key limits the chunk.
 	MaxTokens int `yaml:"max_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
 	// only a chunk of it. Default: no limit.
@@ -47,7 +46,7 @@ type Agent struct {
 	// used. Default 3. A negative number means no limit.
 	MaxParseFailures int `yaml:"max_parse_failures"`
 	// MaxFoldFailures ends a rollout after this many folds in a row whose notes cannot be used. After fewer, it goes on
-	// unfolded while its context has room. Default 1.
+	// unfolded while its context has room. Default: no limit, and such notes get a penalty.
 	MaxFoldFailures int `yaml:"max_fold_failures,omitempty"`
 	// GenerateTimeout is the time limit of one reply, with all retries of its request,
 	// such as 10m. A group that reaches it is left for --resume. Default: no limit.

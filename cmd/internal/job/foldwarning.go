@@ -30,7 +30,8 @@ func (ss Sources) badFoldLoss(p rundir.Progress) loss {
 	}
 	if endedByNotes := min(bad, ended); endedByNotes*l.all > bad*p.Finished {
 		// If a rollout has many folds, rare bad notes end many rollouts. Better notes then help less than going on.
-		if !l.matters() {
+		hasLimit := func(s *Source) bool { return s.Plan.Config.Agent.MaxFoldFailures > 0 }
+		if !l.matters() && slices.ContainsFunc(ss, hasLimit) {
 			advice = ss[0].Plan.worded("To go on unfolded while the context has room, raise agent.max_fold_failures")
 		}
 		l.lost, l.all = endedByNotes, p.Finished

@@ -130,10 +130,11 @@ func (n Needs) and(other Needs) Needs {
 	}
 }
 
-// limit returns the job's section `agent` with the defaults of max_steps and max_tokens filled in.
+// limit returns the job's section `agent` with the defaults of max_steps and max_tokens filled in. MaxTokens stays 0
+// if a reply may use all the room in its context.
 func (n Needs) limit(a Agent) Agent {
 	a.MaxSteps = cmp.Or(a.MaxSteps, n.MaxSteps, agent.DefaultMaxSteps)
-	a.MaxTokens = cmp.Or(a.MaxTokens, n.MaxTokens, agent.DefaultMaxTokens)
+	a.MaxTokens = cmp.Or(a.MaxTokens, n.MaxTokens)
 	return a
 }
 

@@ -55,13 +55,21 @@ func (s *Source) cutAdvice(t *tally.Tally) string {
 		return s.Plan.worded(s.fullContextAdvice())
 	}
 	limits := s.needs.limit(s.Plan.Config.Agent)
+	isOpenEnded := limits.MaxTokens == 0 && limits.MaxReplyTokens == 0
 	if a, isLoop := s.Player.(loop); isLoop {
-		limits.MaxTokens = a.MaxReplyTokens()
+		limits.MaxTokens, limits.MaxSteps = a.MaxReplyTokens(), a.MaxSteps()
+		isOpenEnded = !a.ChoosesReplyLimit()
 	}
-	endsFirstReply := func(budget int) bool { return budget > 0 && budget < limits.MaxTokens }
+	endsFirstReply := func(budget int) bool { return budget > 0 && (isOpenEnded || budget < limits.MaxTokens) }
 	isBudget := 2*t.Limits.CutShort > t.Cut || endsFirstReply(limits.MaxRolloutTokens) || endsFirstReply(limits.MaxResponseTokens)
 	if budget := s.Plan.tokenBudget(limits); budget != "" && isBudget {
 		return s.Plan.worded("Raise " + budget)
+	}
+	switch {
+	case isOpenEnded && s.Plan.hasProgram():
+		return "Raise the max_tokens that the program asks for"
+	case isOpenEnded:
+		return s.Plan.worded(s.fullContextAdvice())
 	}
 	if path := method.ManagerWithLimit(s.agent.Context, limits.MaxTokens); path != "" {
 		return fmt.Sprintf("Raise max_tokens of the context manager %s (now %d)", path, limits.MaxTokens)
@@ -98,7 +106,10 @@ func (s *Source) limitLoss(t *tally.Tally) loss {
 	name, cure := string(limit), t.Limits.Cure(limit)
 	switch budget := s.Plan.tokenBudget(keys); {
 	case limit == rollout.StopMaxSteps:
-		name += fmt.Sprintf(" (now %d)", keys.MaxSteps)
+		name += fmt.Sprintf(" (now %d)", cmp.Or(s.Player.Abilities().MaxSteps, keys.MaxSteps))
+		if cmp.Or(s.Plan.Config.Agent.MaxSteps, s.needs.MaxSteps) == 0 {
+			cure = "That is the safety limit. If the model loops, set a lower agent.max_steps to save time, and otherwise a higher one"
+		}
 	case limit == rollout.StopMaxTokens && budget != "":
 		cure = "Raise " + budget
 	case limit == rollout.StopContextFull:

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"context"
 
 	"focus/agent"
@@ -14,18 +13,17 @@ import (
 // loop adapts the built-in agent loop to the interface [engine.Player].
 type loop struct {
 	*agent.Agent
-	can      env.Abilities
-	maxSteps int
+	can env.Abilities
 }
 
 func newLoop(c agent.Config) (loop, error) {
 	a, err := agent.New(c)
-	return loop{a, c.Env.Abilities(), cmp.Or(c.MaxSteps, agent.DefaultMaxSteps)}, err
+	return loop{a, c.Env.Abilities()}, err
 }
 
 func (p loop) Abilities() engine.Abilities {
 	return engine.Abilities{
-		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.maxSteps,
+		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.MaxSteps(),
 		Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next, Follow: p.Follow,
 	}
 }

@@ -86,8 +86,7 @@ func (p *Plan) differencesInUse(run []byte, sources []*Plan) ([]rundir.Differenc
 // source with its secrets, which may be needed to build its environment and rewards.
 func fillLimits(was, now, unmasked *Plan) error {
 	a, b := &was.Config.Agent, &now.Config.Agent
-	// A run that is reused may have had other rewards. Without `reward: tests`, replies get 512 tokens
-	// instead of 4,096, although neither job has agent.max_tokens.
+	// A run that is reused may have had other rewards, and a reward can bring a default of agent.max_tokens.
 	sameKinds := was.Config.Env.Kind == now.Config.Env.Kind &&
 		slices.EqualFunc(was.Config.Reward, now.Config.Reward, func(x, y config.Section) bool { return x.Kind == y.Kind })
 	needsDefault := func(x, y int) bool {
@@ -151,9 +150,6 @@ func (p *Plan) valuesInUse(sources []*Plan) ([]byte, error) {
 	for i, s := range sources {
 		limits, tasks := s.Config.Agent, s.Config.Tasks
 		limits.MaxParseFailures = cmp.Or(limits.MaxParseFailures, agent.DefaultMaxParseFailures)
-		if limits.MaxFoldFailures == 1 {
-			limits.MaxFoldFailures = 0 // the default, which runs of earlier releases have left out
-		}
 		tasks.Epochs = tasks.epochs()
 		if len(c.Mix) == 0 {
 			c.Agent = limits

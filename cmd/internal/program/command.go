@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"focus/agent"
 	"focus/internal/client/child"
 	"focus/internal/fault/secret"
 	"focus/internal/sandbox"
@@ -172,9 +171,12 @@ func (p *Player) launch(t *execution, url, home, prompt string, row []byte) (lau
 	l := launch{Input: prompt}
 	values := map[string]string{"prompt": l.Input, "task": file}
 	if c.preset.Launch != nil {
+		if p.job.Agent.MaxTokens == 0 {
+			t.session.IgnoreLimit(p.outputLimit())
+		}
 		l = c.preset.Launch(launchSettings{
 			URL: url, Key: key, Model: p.Name(), Prompt: l.Input, Home: home,
-			Window: p.Window(), MaxTokens: cmp.Or(p.job.Agent.MaxTokens, agent.DefaultMaxTokens),
+			Window: p.Window(), MaxTokens: p.outputLimit(),
 			Pictures: p.HasPictureTokens() || hasPictures(t.task),
 		})
 	}

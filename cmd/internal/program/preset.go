@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 )
@@ -76,4 +77,18 @@ var miniSWEAgent = preset{
 			Env: []string{"MSWEA_CONFIGURED=true", "MSWEA_SILENT_STARTUP=1", "MSWEA_COST_TRACKING=ignore_errors", "LITELLM_LOCAL_MODEL_COST_MAP=True"},
 		}
 	},
+}
+
+// The range of the output limit that a known agent is told, if the job has none.
+const (
+	leastOutputLimit = 4096
+	// mostOutputLimit is what Claude Code and OpenCode ask for by default.
+	mostOutputLimit = 32_000
+)
+
+// outputLimit returns the limit of a reply that a known agent is told. The agents subtract it from the context length
+// to know when to compact, so with the whole context as the limit they would compact at each turn.
+func (p *Player) outputLimit() int {
+	usual := min(max(leastOutputLimit, cmp.Or(p.Window()/8, mostOutputLimit)), mostOutputLimit)
+	return cmp.Or(p.job.Agent.MaxTokens, usual)
 }

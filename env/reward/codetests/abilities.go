@@ -22,7 +22,6 @@ type Sandbox = sandbox.Config
 // withAbilities adds the settings and checks that a job needs for the reward `tests`.
 func withAbilities(r reward.Reward) reward.Reward {
 	r.Input = reward.Sample.Answer
-	r.MaxTokens = codetask.MaxTokens
 	r.CodeTasks = true
 	r.NoMistakeTurn = true
 	r.CheckSolution = func(ctx context.Context, t rollout.Task) (bool, error) {

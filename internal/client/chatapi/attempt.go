@@ -11,6 +11,7 @@ import (
 	"math"
 	"net/http"
 	"strings"
+	"time"
 
 	openai "github.com/sashabaranov/go-openai"
 	"github.com/tidwall/gjson"
@@ -20,7 +21,8 @@ import (
 	"focus/rollout"
 )
 
-// Request asks for the next message of a conversation.
+// Request asks for the next message of a conversation. Without Sampling.MaxTokens, the reply may be as long as the API
+// allows.
 type Request struct {
 	Messages []rollout.Message
 	Tools    []rollout.ToolSchema
@@ -29,6 +31,9 @@ type Request struct {
 	Fields map[string]json.RawMessage
 	// PromptTokens is an estimate, for the rate limit.
 	PromptTokens int
+
+	// timeout replaces the time limit of an attempt, unless it is 0.
+	timeout time.Duration
 }
 
 // Reply is what the model wrote. The arguments of its calls may be invalid JSON.
@@ -39,6 +44,9 @@ type Reply struct {
 	Cut, Full bool
 	// Model is the name in the reply, which is often more exact than the one that was asked for.
 	Model string
+
+	// spent is the API's count of the sampled tokens, or 0.
+	spent int
 }
 
 // Plain returns the text of the reply without its reasoning, code fences and bold marks.
@@ -81,7 +89,7 @@ func (c *Client) blameRequest(ctx context.Context, err error) error {
 }
 
 func (c *Client) attempt(ctx context.Context, r Request) (Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.timeout, c.config.Timeout))
 	defer cancel()
 	fields := c.fields(r)
 	request, err := json.Marshal(fields)
@@ -105,15 +113,15 @@ func (c *Client) attempt(ctx context.Context, r Request) (Reply, error) {
 		reply.Message.Reasoning = text
 		c.shortReasoning.Store(true)
 	}
+	used := response.Usage
+	reply.spent = max(used.CompletionTokens, used.TotalTokens-used.PromptTokens) // some count reasoning only in the total
 	unfinished := &Error{Status: x.Status, Message: fmt.Sprintf("the server ended the reply with %s", service.Excerpt([]byte(choice.FinishReason)))}
 	// Gemini adds details, as in "content_filter: PROHIBITED_CONTENT", and can leave out the message.
 	switch finish, _, _ := strings.Cut(strings.ToLower(string(choice.FinishReason)), ":"); finish {
 	case "length", "model_length", "max_tokens", "model_context_window_exceeded":
-		used := response.Usage
-		spent := max(used.CompletionTokens, used.TotalTokens-used.PromptTokens) // some count reasoning only in the total
 		reply.Cut = true
 		// Many APIs say "length" for both limits. A cut after 100 of 512 allowed tokens can only be the window.
-		stoppedEarly := spent > 0 && spent < r.Sampling.MaxTokens*9/10
+		stoppedEarly := reply.spent > 0 && reply.spent < r.Sampling.MaxTokens*9/10
 		reply.Full = strings.HasPrefix(finish, "model_") || r.Sampling.MaxTokens == 0 || stoppedEarly
 	case "content_filter", "safety", "prohibited_content", "recitation", "blocklist", "spii", "sensitive", "guardrail_intervened":
 		// The text is not the model's answer, so it must not be scored. Another attempt would meet the same filter.

@@ -35,6 +35,8 @@ type Client struct {
 	probe *Request
 	// reserved is set by Share.
 	reserved reservedSlots
+	// openEnded is what the client has learned about replies without a chosen limit.
+	openEnded openEnded
 	// answered counts the replies.
 	answered atomic.Int64
 	// These say that the API uses max_completion_tokens for max_tokens, and reasoning for reasoning_content.
@@ -50,6 +52,7 @@ func New(c Config) (*Client, error) {
 	if key == "" && c.APIKeyEnv != "" {
 		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", c.APIKeyEnv)
 	}
+	hasTimeout := c.Timeout > 0
 	c = c.withDefaults()
 	transport := service.Transport(c.Connections)
 	transport.Proxy = http.ProxyFromEnvironment
@@ -57,8 +60,9 @@ func New(c Config) (*Client, error) {
 	return &Client{
 		Name: base(u), url: u,
 		Model: c.Model, config: c, key: key, open: make(chan struct{}, c.Connections),
-		pace: pace{requests: c.RequestsPerMinute, tokens: c.TokensPerMinute},
-		http: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		openEnded: openEnded{hasTimeout: hasTimeout},
+		pace:      pace{requests: c.RequestsPerMinute, tokens: c.TokensPerMinute},
+		http:      &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}, nil
 }
 
@@ -70,6 +74,9 @@ func (c *Client) Close() error {
 
 // Ask returns one reply. It keeps the rate limits, retries, and waits for a server that is gone.
 func (c *Client) Ask(ctx context.Context, r Request) (reply Reply, err error) {
+	if r.Sampling.OpenEnded || r.Sampling.MaxTokens == 0 {
+		return c.askOpenEnded(ctx, r)
+	}
 	err = c.call(ctx, r.PromptTokens+r.Sampling.MaxTokens, func() (err error) {
 		reply, err = c.attemptInWindow(ctx, r)
 		return c.blameRequest(ctx, err)

@@ -27,11 +27,12 @@ type Config struct {
 	// RequestsPerMinute spreads the requests evenly over time. Default 0: no limit.
 	RequestsPerMinute int `yaml:"requests_per_minute" resume:"free"`
 	// TokensPerMinute limits the rate of tokens. A request counts with its prompt and the most
-	// tokens of its reply. Default 0: no limit.
+	// tokens of its reply. A reply without a limit counts with its real length. Default 0: no limit.
 	TokensPerMinute int `yaml:"tokens_per_minute" resume:"free"`
 	// Connections is how many requests can be open at the same time. Default 32.
 	Connections int `yaml:"connections" resume:"free"`
-	// Timeout is the time limit of one attempt. Default 10m.
+	// Timeout is the time limit of one attempt. Default 10m, which doubles if a reply without a limit of tokens
+	// needs longer.
 	Timeout time.Duration `yaml:"timeout" resume:"free"`
 	// Retries is how often a failed request is sent again. Default 5. A negative number means never.
 	Retries int `yaml:"retries" resume:"free"`

@@ -37,6 +37,13 @@ func (p *pace) wait(ctx context.Context, tokens int) error {
 	}
 }
 
+// charge counts tokens that a request has used beyond those for which it has waited.
+func (p *pace) charge(tokens int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.next = p.next.Add(share(max(0, tokens), p.tokens))
+}
+
 // hold keeps all requests back for a time.
 func (p *pace) hold(d time.Duration) {
 	p.mu.Lock()

@@ -49,13 +49,13 @@ var (
 		"Fix the first error that the warning shows; see `focus help operation`.")
 	ReplyCut = define("reply-cut",
 		"A limit truncated a reply in more than a tenth of the rollouts.",
-		"Raise the limit that the warning names, which is mostly `agent.max_tokens`. A model that reasons needs thousands of tokens. `credit.overlong` says how these rollouts are trained.")
+		"Raise the limit that the warning names. Without `agent.max_tokens`, a reply may use all the room in its context. `credit.overlong` says how these rollouts are trained.")
 	LimitReached = define("limit-reached",
 		"A limit ended more than a tenth of the rollouts or of the sub-agents, or nested questions reached their limit. Truncated replies, folds and time limits have their own warnings. A limit of steps that you have set may end up to half of the rollouts. It may end all if it is 1, or if most rollouts that reach it get a reward above 0 and no fold has used a step.",
 		"Change what the warning names. With `context.no_step`, folds use no steps. A lower `env.limits.result_bytes` also keeps a context from filling. If the rollouts are meant to end there, ignore this warning.")
 	FoldBad = define("fold-bad",
 		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended more than a tenth of the rollouts.",
-		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says. With a higher `agent.max_fold_failures`, a rollout goes on unfolded after bad notes while its context has room.")
+		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says. Unless `agent.max_fold_failures` ends it, a rollout goes on unfolded after unusable notes while its context has room.")
 	TaskLost = define("task-lost",
 		"A context manager has returned a conversation that has no phrase of the task's user messages.",
 		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model should go on without the task, ignore the warning.")

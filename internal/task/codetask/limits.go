@@ -1,8 +1,5 @@
 package codetask
 
-// MaxTokens is the default limit of a reply that has code.
-const MaxTokens = 4096
-
 // These values of [Tests].TimeFactor turn the default limit of 10 s into the time limit of a data set's own checker.
 const (
 	kodCodeTime      = 3  // TIME_LIMIT in pipeline/run_test.sh

@@ -20,6 +20,8 @@ type cell struct {
 	hits              string
 	hidden, connector bool
 	epoch             int
+	// openEnded says that the job sets no agent.max_tokens.
+	openEnded bool
 }
 
 // setting is the part of a cell on which the time of the plain loop depends.
@@ -62,6 +64,7 @@ func (c *cell) words() *flag.FlagSet {
 	f.IntVar(&c.repeated, "repeated", 0, "agent.max_repeated_tokens; the plain loop ends such a reply at that very token")
 	f.IntVar(&c.scatter, "scatter", 1, "GPUs behind one address that take turns; a request cannot name one")
 	f.Float64Var(&c.told, "told", 1, "size that a server tells, in multiples of the true one; 0 is none")
+	f.BoolVar(&c.openEnded, "open", false, "the job sets no agent.max_tokens, so a reply may fill the context")
 	f.StringVar(&c.hits, "hits", "counters", "where a server shows its hits: counters, replies or none")
 	return f
 }

@@ -165,6 +165,9 @@ func (c focusConversation) acquire(p *process, prompt text, most int) (s *server
 
 func (c focusConversation) sample(p *process, prompt text, id rollout.TokenID, n, beyond int) int {
 	most := c.shape.maxReply
+	if c.openEnded {
+		most = pool.OpenEndedPart
+	}
 	if c.inParts {
 		most = min(most, pool.Part(prompt.ids.Len()))
 	} else if c.repeated > 0 {

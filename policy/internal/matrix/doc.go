@@ -1,6 +1,7 @@
 // Command matrix measures the pool beside a plain loop, in virtual time. It crosses jobs with servers:
 //
 //	go run ./policy/internal/matrix                         # all cells
+//	go run ./policy/internal/matrix -open                   # all cells, without agent.max_tokens
 //	go run ./policy/internal/matrix 'job=real gpus=8'       # any other; -help lists the words
 //
 // It fails if focus takes over 5 % longer in a cell than the loop with its best limit. main.go lists two known misses.

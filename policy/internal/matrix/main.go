@@ -28,6 +28,7 @@ func (c cell) tolerated() float64 {
 func main() {
 	search := flag.Bool("search", false, "search the best limit of the loop in each cell, and print the lines of loop.tsv")
 	seed := flag.Uint64("seed", storedSeed, "the first of three seeds; with another one, the loop's best limit is searched again")
+	openEnded := flag.Bool("open", false, "play each cell without agent.max_tokens")
 	flag.Usage = usage
 	flag.Parse()
 	debug.SetGCPercent(400)
@@ -36,6 +37,9 @@ func main() {
 		words = matrix()
 	}
 	cells, err := parseCells(words, *seed)
+	for i := range cells {
+		cells[i].openEnded = cells[i].openEnded || *openEnded
+	}
 	switch {
 	case err != nil:
 	case *search:

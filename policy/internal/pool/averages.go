@@ -80,3 +80,6 @@ func (a *averages) idleLimit() time.Duration {
 // the conversation can wait or move. Shorter parts would cost more requests, and longer ones would reserve more of the
 // KV cache without using it.
 func Part(prompt int) int { return min(max(512, prompt/8), 2048) }
+
+// OpenEndedPart is the most ids that one request should sample of a reply whose limit nobody has chosen.
+const OpenEndedPart = 4096

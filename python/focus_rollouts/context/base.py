@@ -175,12 +175,12 @@ class Compaction(_Subscriptable, ABC):
     ) -> Coroutine[Any, Any, Reply]:
         """Lets the policy reply to `messages`, in a fold turn. Await it.
 
-        max_tokens: The limit of the reply. Default: 2,048, or a quarter of the context length if that is less.
+        max_tokens: The limit of the reply. Default: with `tools`, all the room in the context. Otherwise 2,048 after the reasoning, or a quarter of the context length if that is less.
         train: With False, the turn is stored, but not trained.
         model: The name of one of the job's `context.models`, which answers in place of the policy.
         begin: A text with which the reply begins. It is not trained.
         tools: The tools that the policy may call. True stands for all tools of the task. A list can have True, names of the task's tools, and your own functions.
-        steps: How many replies may call tools, 8 by default. Then the policy must answer in words.
+        steps: How many replies may call tools, 100 by default. Then the policy must answer in words.
         stop: A text, or several. The reply ends after the first that it has.
         """
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
         op: str  # "ask", by which focus tells a question from a search's other requests
 
 
-DEFAULT_STEPS = 8
+DEFAULT_STEPS = 100
 MAX_STEPS = 1024
 MAX_DEPTH = 8
 # The numbers of the questions that wait for the running code, because it runs as one of their tools.

@@ -26,8 +26,8 @@ type JudgeConfig struct {
 	Hint string `yaml:"hint"`
 	// Temperature of the judge. Default 0.
 	Temperature float64 `yaml:"temperature"`
-	// MaxTokens limits the judge's answer, with its reasoning. Default 2048.
-	MaxTokens int `yaml:"max_tokens" default:"2048"`
+	// MaxTokens limits the judge's answer, with its reasoning. Default: as many tokens as the API allows.
+	MaxTokens int `yaml:"max_tokens"`
 }
 
 // Validate reports all invalid keys at once.
@@ -85,6 +85,9 @@ func (j *Judge) Close() error { return j.client.Close() }
 func (j *Judge) sampling(seed int64) rollout.SamplingParams {
 	return rollout.SamplingParams{Temperature: j.config.Temperature, TopP: 1, MaxTokens: j.config.MaxTokens, Seed: seed}
 }
+
+// usualAnswerTokens is the room that a long episode leaves for the judge's answer, if that has no limit.
+const usualAnswerTokens = 2048
 
 // Case is a failed rollout with what only the judge knows.
 type Case struct {
@@ -167,7 +170,7 @@ func (j *Judge) ask(ctx context.Context, c Case) Finding {
 	}
 	system := fmt.Sprintf(instruction, hint, c.Replies()-1)
 	window := cmp.Or(j.client.Window, defaultWindow)
-	episode := all.episode(chatapi.PromptBytes(window, j.config.MaxTokens) - len(system))
+	episode := all.episode(chatapi.PromptBytes(window, cmp.Or(j.config.MaxTokens, usualAnswerTokens)) - len(system))
 	reply, shortened, err := episode.Ask(func(x chatapi.Excerpt) (chatapi.Reply, error) {
 		return j.askOrWait(ctx, chatapi.Request{
 			Messages:     []rollout.Message{rollout.System(system), content.Showing(x.Pictures, x.Text)},

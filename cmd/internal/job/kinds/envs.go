@@ -14,7 +14,6 @@ import (
 	"focus/env/remote"
 	"focus/env/reply"
 	"focus/env/terminal"
-	"focus/internal/sandbox"
 )
 
 // registerEnvs adds the environments that come with focus.
@@ -55,7 +54,7 @@ func registerEnvs(r *job.Registry) {
 
 	job.Register(&r.Envs, job.Kind{
 		Name: terminal.Name, Doc: "a shell in a sandbox whose files branch; the tests of the task score it",
-		Needs: &job.Needs{MaxSteps: sandbox.TaskMaxSteps, MaxTokens: sandbox.TaskMaxTokens, Terminal: true},
+		Needs: &job.Needs{Terminal: true},
 	}, func(d job.Deps, c terminal.Config) (env.Env, error) { return terminal.New(c, terminalJob(d)) })
 
 	job.Register(&r.Envs, job.Kind{

@@ -17,7 +17,6 @@ import (
 	"focus/env/reward/mathverify"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
-	"focus/internal/task/codetask"
 )
 
 // RegisterReward implements [focus/cmd.RegisterReward].
@@ -216,7 +215,7 @@ func registerAnswerRewards(r *job.Registry) {
 
 	registerReward(r, job.Kind{
 		Name: "tests", Doc: "1 if the Python code of the reply passes the tests of the row, in a sandbox",
-		Needs: &job.Needs{MaxTokens: codetask.MaxTokens, Code: true}, Answer: job.AnswerIsCode,
+		Needs: &job.Needs{Code: true}, Answer: job.AnswerIsCode,
 		Faster: tally.Change("raise", "python.workers", " if there are idle cores"),
 	}, func(d job.Deps, c codetests.Config) (reward.Reward, error) {
 		return withoutText(codetests.New(d.Context, c, d.Interpreter, sandboxConfig(d)))

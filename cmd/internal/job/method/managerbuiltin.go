@@ -77,6 +77,14 @@ func BaseOf(m contexts.Manager) contexts.Manager {
 	return m
 }
 
+// PenaltyCap returns the key penalty_cap of a subclass of Summarize, and nil for other managers.
+func (m *manager) PenaltyCap() *float64 {
+	if base, ok := BaseOf(m).(*contexts.Summarize); ok {
+		return base.PenaltyCap()
+	}
+	return nil
+}
+
 // MaxNotesTokens returns the limit of the notes of a subclass of Summarize. For other managers it is unknown, and 0.
 func (m *manager) MaxNotesTokens(a contexts.Agent) int {
 	if m.base == nil {

@@ -16,9 +16,6 @@ import (
 	"focus/rollout"
 )
 
-// otherModelTokens is the default token limit for a reply of a model under the key `models`.
-const otherModelTokens = 2048
-
 // otherModel is a chat API under the key `models`, which a context manager can ask in place of the policy.
 type otherModel struct {
 	client *chatapi.Client
@@ -56,7 +53,7 @@ func (o *otherModel) probe(ctx context.Context) error {
 }
 
 func samplingOf(maxTokens int, seed int64) rollout.SamplingParams {
-	return rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: cmp.Or(maxTokens, otherModelTokens), Seed: seed}
+	return rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: maxTokens, Seed: seed}
 }
 
 // askOther returns the reply of a model under the key `models` to a question. It takes the reply from the log if

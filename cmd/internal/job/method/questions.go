@@ -113,9 +113,6 @@ func (qs *questions) open(th *thread, what json.RawMessage) error {
 	}
 	th.messages = asked.messages
 	th.asked = len(asked.messages)
-	if th.Model == "" {
-		th.MaxTokens = cmp.Or(th.MaxTokens, qs.c.QuestionTokens())
-	}
 	if th.AllTools || len(th.TaskTools)+len(th.OwnTools) > 0 {
 		err = th.chooseTools(qs.c.Agent.Env().Abilities().Tools)
 	}
@@ -137,12 +134,20 @@ func (qs *questions) conversationOf(th *thread) (*conversation, error) {
 func (qs *questions) countTogether(threads []*thread) int {
 	n, tokens := 0, 0
 	for ; n < len(threads) && threads[n].Model == "" && !threads[n].acts(); n++ {
-		tokens += threads[n].MaxTokens
+		tokens += qs.reservedTokens(threads[n])
 	}
 	if n < 2 || qs.input.Rehearsal || qs.inner+n > maxInnerQuestions || !qs.fits(n, tokens) {
 		return 1
 	}
 	return n
+}
+
+// reservedTokens returns how many tokens a budget must have left for the next reply of a thread.
+func (qs *questions) reservedTokens(th *thread) int {
+	if th.Model != "" {
+		return th.MaxTokens
+	}
+	return cmp.Or(th.MaxTokens, qs.c.QuestionTokens())
 }
 
 // fits reports whether the budget has room for so many more requests, which sample up to so many tokens in all.
@@ -194,7 +199,7 @@ func (qs *questions) play(ctx context.Context, th *thread, ready *sampled, round
 	}
 	delete(qs.paused, th.number)
 	for {
-		if ready == nil && qs.affords != nil && !qs.fits(1, th.MaxTokens) {
+		if ready == nil && qs.affords != nil && !qs.fits(1, qs.reservedTokens(th)) {
 			return answer{}, errBudgetSpent
 		}
 		if ready == nil {

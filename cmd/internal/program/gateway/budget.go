@@ -8,6 +8,8 @@ type budget struct {
 	// room returns the most tokens that the next reply may have after the rollout has spent so many.
 	room     func(spent int) int
 	maxSteps int
+	// ignoredLimit is a max_tokens that focus itself has told the program, or 0.
+	ignoredLimit int
 
 	// sampled counts the tokens of all replies. reserved counts the tokens that running generations may still sample.
 	sampled, reserved int
@@ -19,6 +21,14 @@ type budget struct {
 
 // freeTokens returns the most tokens that a new reply may have, if the running generations sample nothing.
 func (b *budget) freeTokens() int { return b.room(b.sampled) }
+
+// limitOf returns the limit of a reply that a request chooses with its max_tokens, or 0 for none.
+func (b *budget) limitOf(maxTokens int) int {
+	if maxTokens == b.ignoredLimit {
+		return 0
+	}
+	return maxTokens
+}
 
 // limitReached returns the limit that allows no further turn after so many steps, or an empty string.
 func (b *budget) limitReached(steps int) rollout.StopReason {

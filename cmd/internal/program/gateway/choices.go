@@ -43,8 +43,8 @@ func (g generation) spentBefore() int {
 	t := g.turn
 	spent := g.request.Spent
 	most := g.reservedTokens
-	if t.req.MaxTokens > 0 {
-		most = min(most, t.req.MaxTokens)
+	if g.request.MaxTokens > 0 {
+		most = min(most, g.request.MaxTokens)
 	}
 	for i, earlier := range t.choices[:t.choice] {
 		running := t.choice - i

@@ -31,7 +31,7 @@ func (s *scheduler) startGeneration(player *agent.Agent, t *turn) {
 		Tools:     t.req.Tools,
 		Before:    t.anchors,
 		Spent:     s.budget.sampled,
-		MaxTokens: t.req.MaxTokens,
+		MaxTokens: s.budget.limitOf(t.req.MaxTokens),
 		Stop:      t.req.Stop,
 		KeepStop:  t.req.KeepStop,
 		// The program gets the text as from vLLM. Rewards and rows read the message, which is trimmed.

@@ -137,6 +137,14 @@ func (s *Session) NoteTaskPrompt(prompt string) {
 	s.taskPrompt = strings.TrimSpace(prompt)
 }
 
+// IgnoreLimit lets a request with this max_tokens use all the room in its context. It is for a limit that focus has
+// told the program only because the program needs one. Call it before the first request.
+func (s *Session) IgnoreLimit(maxTokens int) {
+	s.scheduler.mu.Lock()
+	defer s.scheduler.mu.Unlock()
+	s.scheduler.budget.ignoredLimit = maxTokens
+}
+
 // Finish ends the session and returns its rollout, which has no score yet. stop and failure say how the program
 // has ended; a limit that the session has met takes their place. An error is a [*Mismatch], or a failure of
 // the infrastructure.
