@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"focus/internal/fault/blame"
 	"focus/rollout"
 )
 
@@ -22,7 +23,7 @@ func (e *rewardError) Cause() string { return "reward_not_finite" }
 func checkRewards(tr *rollout.Transition) error {
 	for _, r := range []*float64{tr.Reward, tr.Outcome} {
 		if r != nil && !(math.Abs(*r) <= rollout.MaxReward) {
-			return &rewardError{*r}
+			return blame.BrokenCode(&rewardError{*r})
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ const (
 	ExitRefused   = cli.ExitRefused
 	ExitGaveUp    = cli.ExitGaveUp
 	ExitProblems  = cli.ExitProblems
+	ExitNoScore   = cli.ExitNoScore
 	ExitInterrupt = cli.ExitInterrupt
 )
 

@@ -34,5 +34,6 @@
 //	2    refused before anything started: arguments, job file, tasks, server, output folder
 //	3    gave up because the environment or the server kept failing; the error says whether a resume helps
 //	4    verify found problems, or doctor found that the model cannot be used
+//	5    the user's reward or environment gave no score; a restart would stop again
 //	130  stopped by a signal; finished groups are written, and the run can be resumed
 package cmd

@@ -119,6 +119,9 @@ func TestABrokenFunctionGivesNoReward(t *testing.T) {
 		}
 		byReward := sumsJob(t)
 		byReward.Rewards = []reward.Reward{reward.Func("mine", func(_ context.Context, s reward.Sample) (float64, error) { return score(s.Episode()) })}
+		_, err := byReward.Run(t.Context(), t.TempDir())
+		require.ErrorContains(t, err, `set Job.OnError = "zero"`, name)
+		byReward.OnError = "skip"
 		byValue := sumsJob(t)
 		byValue.Keys += "run: {retries: 0}"
 		byValue.Value = func(_ context.Context, s rollout.State) (float64, error) { return score(s.Episode()) }

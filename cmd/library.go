@@ -10,6 +10,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/cli"
+	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/env/reward"
@@ -39,6 +40,9 @@ type Job struct {
 	// [reward.Env] is one of them. [reward.Func] makes one of a function. The caller closes them.
 	// Default: the rewards of the environment.
 	Rewards []reward.Reward
+	// OnError says what a rollout gets if one of Rewards or Agent.Env breaks on its reply: 0 with "zero", and no reward
+	// with "skip". Default: the job stops.
+	OnError string
 	// Value estimates the expected reward at each node, for a search that ranks nodes by it. Default: none.
 	Value value.Func
 	// Register adds kinds that Keys can name, with functions such as [RegisterEnv]. It gets the built-in kinds.
@@ -83,6 +87,8 @@ func (j Job) run(ctx context.Context, dir string, log io.Writer) (dataset.Report
 	switch {
 	case errors.Is(err, dataset.ErrHoldsRun):
 		err = cli.WithAdvice(err, advice)
+	case errors.As(err, new(*engine.BrokenError)):
+		err = cli.AdviseJobInGo(err, plan.Out(dir))
 	case sum.Stopped:
 		cause := cmp.Or(err, ctx.Err(), errors.New("some groups were not written"))
 		err = cli.WithAdvice(fmt.Errorf("the run is not complete: %w", cause), advice)

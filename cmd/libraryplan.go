@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/engine/shaping"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
+	"focus/env"
 	"focus/env/reward"
 	"focus/internal/config"
 	"focus/internal/config/unmade"
@@ -72,6 +73,7 @@ func (j Job) check(written []byte) error {
 	}
 	a := j.Agent
 	errs = append(errs, unmade.Check(a.Policy), unmade.Check(a.Env))
+	refuse(j.OnError != "" && a.Env == nil && len(j.Rewards) == 0, "OnError: is for Rewards and Agent.Env; give a part in Keys the key on_error instead")
 	refuse(a.Replies != nil, "Agent.Replies: the run has its own log of replies; wrap Agent.Policy instead")
 	refuse(a.RowTools, "Agent.RowTools: the run sees whether its tasks have tools; leave it out")
 	refuse(a.BranchPoints != nil, "Agent.BranchPoints: set BranchPoints of the search.Strategy instead")
@@ -121,7 +123,11 @@ func agentKeys(a agent.Config) map[string]any {
 func (j Job) register(r *Registry) map[string]any {
 	sections := map[string]any{}
 	lend(sections, "policy", &r.Policies, j.Agent.Policy)
-	lend(sections, "env", &r.Envs, j.Agent.Env)
+	if e := j.Agent.Env; e != nil {
+		kind := job.Kind{Name: kinds.GoKind, Borrowed: true}
+		job.Register(&r.Envs, kind, func(job.Deps, kinds.EnvKeys[goKeys]) (env.Env, error) { return e, nil })
+		sections["env"] = j.scoringSection(fmt.Sprintf("%T", e))
+	}
 	lend(sections, "context", &r.Managers, j.Agent.Context)
 	lend(sections, "parser", &r.Parsers, j.Agent.Parser)
 	if j.Search != nil {
@@ -152,9 +158,18 @@ func (j Job) registerRewards(r *Registry) (sections []map[string]any) {
 		return lent, nil
 	})
 	for _, one := range j.Rewards {
-		sections = append(sections, map[string]any{"kind": kinds.GoKind, "name": one.Name})
+		sections = append(sections, j.scoringSection(one.Name))
 	}
 	return sections
+}
+
+// scoringSection returns the section of a Go value that gives rewards.
+func (j Job) scoringSection(name string) map[string]any {
+	section := map[string]any{"kind": kinds.GoKind, "name": name}
+	if j.OnError != "" {
+		section["on_error"] = j.OnError
+	}
+	return section
 }
 
 func (j Job) rewardIndex(name string) int {

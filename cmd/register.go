@@ -26,7 +26,7 @@ func Builtin() *Registry {
 	return kinds.Builtin()
 }
 
-// RegisterEnv adds an environment. C is its configuration: a struct with yaml tags,
+// RegisterEnv adds an environment. Its section also takes `on_error`. C is its configuration: a struct with yaml tags,
 // and a Validate method if it needs one. doc is one line that describes the kind.
 // build may also be called only to read the abilities, so leave slow work to their Probe.
 func RegisterEnv[C any](r *Registry, kind, doc string, build func(C) (env.Env, error)) {

@@ -87,8 +87,8 @@ type Abilities struct {
 	MistakeTurn func(ctx context.Context, s Session) *int
 	// Metrics returns the numbers that belong to the last Score of s, or nil. It is called as MistakeTurn is.
 	Metrics func(ctx context.Context, s Session) rollout.Metrics
-	// ScoreFailure returns the error of the environment for which the last Score of s has given 0, or nil. The
-	// whole rollout then gets 0; see [rollout.Transition].Broke. It is called as MistakeTurn is.
+	// ScoreFailure returns the error of the environment for which the last Score of s has given 0 or nothing, or nil. The
+	// whole rollout then gets the same; see [rollout.Transition].Broke. It is called as MistakeTurn is.
 	ScoreFailure func(ctx context.Context, s Session) *rollout.Failure
 	// NoMistakeTurn says that the environment never names the turn of a mistake. The search rewind is then
 	// refused before the start, unless a reward or a judge can name one.

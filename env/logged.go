@@ -87,7 +87,9 @@ func (e logged) Abilities() Abilities {
 			if err != nil {
 				return s, nil, err
 			}
-			return s, &rollout.Transition{Outcome: outcome, MistakeTurn: mistakeTurn(ctx, s), Metrics: metrics(ctx, s), Failure: failure(ctx, s)}, nil
+			tr := &rollout.Transition{Outcome: outcome, MistakeTurn: mistakeTurn(ctx, s), Metrics: metrics(ctx, s), Failure: failure(ctx, s)}
+			tr.Broke = tr.Failure != nil
+			return s, tr, nil
 		})
 		if err != nil {
 			return nil, err

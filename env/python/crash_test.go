@@ -176,9 +176,11 @@ func TestGetRewardRaises(t *testing.T) {
 			require.Equal(t, "env_raised", tr.Failure.Cause, name)
 			require.Contains(t, tr.Failure.Detail, "no reward", name)
 		}
-		got, err := w.Abilities().Score(t.Context(), begin(t, w, boxTask(0)))
-		require.Equal(t, onError == "", err != nil, "%v", err)
+		s := begin(t, w, boxTask(0))
+		got, err := w.Abilities().Score(t.Context(), s)
+		require.NoError(t, err)
 		require.Equal(t, want, got)
+		require.Equal(t, "env_raised", w.Abilities().ScoreFailure(t.Context(), s).Cause)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"focus/env"
+	"focus/internal/turn/scoring"
 )
 
 // EnvConfig names an environment of the user.
@@ -39,9 +40,8 @@ type EnvConfig struct {
 	Outages Outages `yaml:"outages"`
 	// ResultBytes is a short form of `limits.result_bytes`.
 	ResultBytes int `yaml:"result_bytes"`
-	// OnError says what a rollout gets if the environment raises an error, or reaches its time
-	// limit, while it reads the model's reply or computes the reward. With `zero` the reward is 0.
-	// Default: the rollout has no reward.
+	// OnError says what a rollout gets if `step` or `get_reward` raises an error, reaches its time limit or returns no
+	// score: 0 with `zero`, and no reward with `skip`. A resume may change it. Default: the job stops.
 	OnError string `yaml:"on_error"`
 	// PlayOnce says that a rollout that has ended is not run again when a killed run is resumed. Default
 	// true. It has no effect if a reward reads the objects of the environment, because they are gone after
@@ -80,8 +80,6 @@ func (c EnvConfig) Validate() error {
 	if c.ResultBytes < 0 {
 		errs = append(errs, fmt.Errorf("result_bytes: %d is less than 0", c.ResultBytes))
 	}
-	if c.OnError != "" && c.OnError != "zero" {
-		errs = append(errs, fmt.Errorf("on_error: %q is not \"zero\"; leave the key out if such rollouts should have no reward", c.OnError))
-	}
+	errs = append(errs, scoring.CheckOnError(c.OnError))
 	return errors.Join(errs...)
 }

@@ -91,6 +91,15 @@ func broken(err error) (*Error, bool) {
 	return e, ok && (e.kind == kindRaised || e.kind == kindLimit)
 }
 
+// ofOwnCode marks an error of `step` or get_reward if they have ended their worker, or returned what cannot be read.
+func ofOwnCode(err error) error {
+	e, ok := errors.AsType[*Error](err)
+	if ok && !e.innocent && (e.kind == kindCrashed || e.kind == kindLost || e.kind == kindUnsupported) {
+		return blame.BrokenCode(err)
+	}
+	return err
+}
+
 // isLost reports whether another call ended the worker that had a session.
 func isLost(err error) bool {
 	e, ok := errors.AsType[*Error](err)

@@ -6,6 +6,10 @@ import "focus/internal/fault/notice"
 // right for a task that has no score, so the first few groups prove nothing.
 const enoughNones = 64
 
+// DropsRollouts reports whether a rollout without a reward is one that the environment has dropped on purpose. A taskset
+// of verifiers scores all others.
+func (w *World) DropsRollouts() bool { return w.loaded.Convention == "verifiers" }
+
 // noteOutcome counts what get_reward has returned.
 func (w *World) noteOutcome(a stepped) {
 	if a.Outcome != nil {

@@ -110,13 +110,13 @@ func (w *World) score(ctx context.Context, s env.Session) (*float64, error) {
 	in := st.Episode.State
 	in.blamed = nil
 	outcome, err := in.outcome(ctx)
-	if e, ok := broken(err); ok && w.cfg.OnError == "zero" {
+	if e, ok := broken(err); ok {
 		return in.broke(ctx, e).Outcome, nil
 	}
 	return outcome, err
 }
 
-// scoreFailure returns the error for which the last score of a session is 0.
+// scoreFailure returns the error for which the last score of a session is 0 or missing.
 func (w *World) scoreFailure(_ context.Context, s env.Session) *rollout.Failure {
 	st, err := w.stateOf(s)
 	if err != nil || st.Over || !st.Episode.State.broken {

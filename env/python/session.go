@@ -201,7 +201,7 @@ func (s *session) endWithoutScore(ctx context.Context, e *Error) env.Effect[*ses
 	s.note = &rollout.Failure{Class: rollout.FailureTask, Cause: "env_" + e.kind, Detail: secret.Of(ctx).Scrub(e.Error())}
 	s.over = true
 	out := env.Effect[*session]{State: s, Done: true}
-	if s.world.cfg.OnError == "zero" {
+	if s.world.cfg.OnError == scoring.OnErrorZero {
 		out.Outcome = s.world.zero(ctx, e)
 	}
 	return out
@@ -219,7 +219,7 @@ func (s *session) outcome(ctx context.Context) (*float64, error) {
 	s.over, s.blamed = s.over || err == nil, cmp.Or(s.blamed, scoring.MistakeTurn(a.MistakeTurn))
 	s.world.noteRewards(a)
 	s.outcomeMetrics = secret.Of(ctx).HideInMetrics(a.Metrics)
-	return a.Outcome, err
+	return a.Outcome, ofOwnCode(err)
 }
 
 // send sends a frame that closes the session, and does not wait for it. If the worker has ended, so has the session.

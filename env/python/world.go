@@ -182,7 +182,7 @@ func (w *World) probe(ctx context.Context) (err error) {
 			if effect.Done && w.loaded.Replies == "tools" {
 				effect.Stop = rollout.StopAnswered
 			}
-			return effect, err
+			return effect, ofOwnCode(err)
 		},
 	}
 	for _, t := range w.loaded.Tools {

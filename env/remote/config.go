@@ -11,6 +11,7 @@ import (
 	"focus/env"
 	"focus/internal/client/service"
 	"focus/internal/fault/blame"
+	"focus/internal/turn/scoring"
 )
 
 // Config has the keys that all environments behind a server share.
@@ -41,6 +42,9 @@ type Config struct {
 	// again and then has no reward. With `show` the model reads it as its own mistake. Default fail. If the request for
 	// a reply without a tool call reaches its time limit, the rollout is scored only with `show`.
 	Exceptions string `yaml:"exceptions" default:"fail"`
+	// OnError says what a rollout gets if the request for a reply reaches its time limit, or if the server gives rewards
+	// only to some rollouts of a task: 0 with `zero`, and no reward with `skip`. Default: the job stops.
+	OnError string `yaml:"on_error"`
 	// IgnoreMedia shows the model a short note in place of each image that the server returns. Default false: a model
 	// that takes images sees them, and one that reads only text gets the note, with a warning.
 	IgnoreMedia bool `yaml:"ignore_media"`
@@ -53,7 +57,7 @@ type Config struct {
 // Validate reports every problem at once.
 func (c Config) Validate() error {
 	err := blame.CheckPatterns(c.Outage, c.NotOutage)
-	errs := []error{c.Limits.Validate(), err}
+	errs := []error{c.Limits.Validate(), err, scoring.CheckOnError(c.OnError)}
 	if c.Exceptions != "" && c.Exceptions != "fail" && c.Exceptions != "show" {
 		errs = append(errs, fmt.Errorf("exceptions: %q is neither fail nor show", c.Exceptions))
 	}

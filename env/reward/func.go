@@ -13,8 +13,8 @@ import (
 // Func makes a reward of a function that scores one rollout. The function can read [Sample.Answer], [Sample.Truth]
 // and [Sample.Episode]. It is called for several rollouts at once.
 //
-// If it returns an error, NaN or an infinity, or if it panics, that rollout has a failure and no reward. The other
-// rollouts keep theirs. An error from [focus/env.Outage] says that a service is down, and a job then asks again.
+// If it returns an error, NaN or an infinity, or if it panics, that rollout has a failure, which stops a job
+// without on_error. An error from [focus/env.Outage] says that a service is down, and a job then asks again.
 func Func(name string, score func(ctx context.Context, s Sample) (float64, error)) Reward {
 	r := Reward{Name: name, Score: func(ctx context.Context, samples []Sample) []Score {
 		scores := make([]Score, len(samples))
@@ -32,7 +32,7 @@ func Func(name string, score func(ctx context.Context, s Sample) (float64, error
 func scoreSafely(ctx context.Context, score func(context.Context, Sample) (float64, error), s Sample) (out Score) {
 	defer func() {
 		if r := recover(); r != nil {
-			out = Score{Failure: broke(causePanic, "%v", r)}
+			out = Score{Failure: textBroke(causePanic, "%v", r)}
 		}
 	}()
 	value, err := score(ctx, s)

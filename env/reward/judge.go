@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -65,8 +66,8 @@ func validScale(s []float64) bool {
 	return len(s) == 2 && s[0] < s[1] && !math.IsInf(s[1]-s[0], 0)
 }
 
-// Judge returns a reward that asks a model about each rollout. An answer without a readable score
-// is a failure, also with `on_error: zero`. It sends one short request, to find a wrong key or name.
+// Judge returns a reward that asks a model about each rollout. After an answer without a readable score it
+// asks again, and in the end the rollout has no reward, also with `on_error: zero`. It sends one short request, to find a wrong key or name.
 func Judge(ctx context.Context, c JudgeConfig) (Reward, error) {
 	if err := c.Validate(); err != nil {
 		return Reward{}, err
@@ -76,7 +77,7 @@ func Judge(ctx context.Context, c JudgeConfig) (Reward, error) {
 	if err != nil {
 		return Reward{}, err
 	}
-	j := modelJudge{c, client}
+	j := modelJudge{JudgeConfig: c, client: client}
 	if err := client.Probe(ctx, j.sampling(0)); err != nil {
 		return Reward{}, errors.Join(err, client.Close())
 	}
@@ -86,7 +87,11 @@ func Judge(ctx context.Context, c JudgeConfig) (Reward, error) {
 type modelJudge struct {
 	JudgeConfig
 	client *chatapi.Client
+	// reminder ends the instruction if the judge is asked again.
+	reminder string
 }
+
+const judgeReminder = " Keep your reasons to a few sentences. An answer without that last line, or with a number outside of this scale, cannot be used."
 
 const judgeWork = `"completion" is its work.`
 
@@ -137,10 +142,26 @@ func (j modelJudge) scoreAll(ctx context.Context, samples []Sample) []Score {
 	out := make([]Score, len(samples))
 	var all sync.WaitGroup
 	for i, s := range samples {
-		all.Go(func() { out[i] = j.score(ctx, s) })
+		all.Go(func() { out[i] = j.scoreWithRetries(ctx, s) })
 	}
 	all.Wait()
 	return out
+}
+
+// judgeTries is how often the judge is asked for a valid score.
+const judgeTries = 3
+
+// scoreWithRetries asks the judge again while its answer has no valid score.
+func (j modelJudge) scoreWithRetries(ctx context.Context, s Sample) Score {
+	score := j.score(ctx, s)
+	for try := 1; try < judgeTries && score.Failure != nil && score.Failure.Cause == CauseNotANumber; try++ {
+		// With the same seed, or without sampling, the judge would repeat its answer.
+		s.Seed = rollout.DeriveSeed("judge again", strconv.FormatInt(s.Seed, 10))
+		j.reminder = judgeReminder
+		score = j.score(ctx, s)
+	}
+	score.Failure = scoring.OfBuiltIn(score.Failure)
+	return score
 }
 
 // instruction returns the judge's system message for a sample, whose episode may have been shortened.
@@ -155,7 +176,7 @@ func (j modelJudge) instruction(s Sample, x chatapi.Excerpt) string {
 	if outputBesideReply(s) != "" {
 		work += ` "output" is the result of the program that ran it.`
 	}
-	return strings.Replace(fmt.Sprintf(judgeInstruction, strings.TrimSpace(j.Rubric), j.Scale[0], j.Scale[1]), judgeWork, work, 1)
+	return strings.Replace(fmt.Sprintf(judgeInstruction, strings.TrimSpace(j.Rubric), j.Scale[0], j.Scale[1]), judgeWork, work, 1) + j.reminder
 }
 
 // ask sends the episode of a sample to the judge, and reports whether it had to be shortened.

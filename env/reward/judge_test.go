@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 
@@ -47,5 +49,27 @@ func TestTheRewardOfAJudgeOnAScaleFromOneToFive(t *testing.T) {
 				assert.Equal(t, rollout.FailureInfrastructure, got.Failure.Class, "on_error: zero must not apply")
 			}
 		})
+	}
+}
+
+func TestAJudgeWithoutAValidScoreIsAskedAgain(t *testing.T) {
+	for invalid, want := range map[int32]*float64{judgeTries - 1: new(0.5), judgeTries: nil} {
+		var asked atomic.Int32
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			answer := "Score: 3"
+			if asked.Add(1) <= invalid {
+				answer = "Well done."
+			}
+			_, _ = fmt.Fprintf(w, `{"choices": [{"message": {"content": %q}, "finish_reason": "stop"}]}`, answer)
+		}))
+		t.Cleanup(server.Close)
+		r, err := Judge(t.Context(), JudgeConfig{ChatAPI: ChatAPI{URL: server.URL, Model: "m"}, Rubric: "Is it right?", Scale: []float64{1, 5}})
+		require.NoError(t, err)
+		asked.Store(0) // without the probe
+		got := r.Score(t.Context(), []Sample{{}})[0]
+		require.NoError(t, r.Close())
+		assert.Equal(t, want, got.Value)
+		assert.EqualValues(t, judgeTries, asked.Load())
+		assert.True(t, want != nil || scoring.IsOfBuiltIn(got.Failure), "it must not stop the job")
 	}
 }

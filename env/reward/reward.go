@@ -169,7 +169,7 @@ type Score struct {
 	Hack *rollout.Hack
 	// Failure is set if the reward broke. Its class is rollout.FailureTask if the text of
 	// the model can be the cause, and else rollout.FailureInfrastructure. A job with
-	// `on_error: zero` gives the first kind the value 0.
+	// `on_error: zero` gives the first kind the value 0. Both stop a job without on_error.
 	Failure *rollout.Failure
 }
 

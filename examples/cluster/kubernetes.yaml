@@ -23,11 +23,14 @@ metadata:
 spec:
   backoffLimit: 100
   podReplacementPolicy: Failed # a new coordinator starts only when the old one has ended
+  podFailurePolicy: # a restart cannot help if a reward or an environment has given no score
+    rules:
+      - {action: FailJob, onExitCodes: {operator: In, values: [5]}}
   template:
     metadata:
       labels: {app: focus, role: coordinator}
     spec:
-      restartPolicy: OnFailure # train.py continues from its checkpoint
+      restartPolicy: Never # the Job starts a new pod, in which train.py continues from its checkpoint
       automountServiceAccountToken: false
       containers:
         - name: coordinator

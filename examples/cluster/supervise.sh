@@ -30,7 +30,8 @@ for ((try = 1; ; try++)); do
 	code=$?
 	{ kill -KILL $! && wait $!; } 2>/dev/null # a shell that has just begun can miss SIGTERM
 	if ((SECONDS - began >= steady)); then try=1; fi
-	if ((code == 0 || try == tries)); then exit $code; fi
+	# With 5, a reward or an environment has given no score. Each restart would stop at the same reply.
+	if ((code == 0 || code == 5 || try == tries)); then exit $code; fi
 	echo "supervise.sh: try $try of $tries has ended with code $code" >&2
 	# The pauses grow, so that the tries outlast servers that load their model for long.
 	for ((i = 0; i < try; i++)); do sleep "$pause"; done

@@ -12,7 +12,7 @@ import signal
 import sys
 from typing import Any
 
-from focus_rollouts import Job
+from focus_rollouts import Job, NoScoreError
 
 HERE = pathlib.Path(__file__).resolve().parent
 FIRST_WEIGHTS = HERE.parents[1] / "policy/tinylm/model"
@@ -56,13 +56,17 @@ signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
 saved: dict[str, Any] = json.loads(latest.read_text()) if latest.exists() else {"step": 0, "state": None}
 settings = ["tasks.epochs=1000", *options.set]
-with Job(HERE / "job.yaml", out=options.out, listen=options.listen, set=settings, state=saved["state"]) as job:
-    # This is needed without a checkpoint too: the servers may have the weights of a step that was not saved.
-    job.update_weights(weights_of(saved["step"]), version=saved["step"])
-    for step in range(saved["step"] + 1, options.steps + 1):
-        batch = job.batch(groups=3)
-        print(step, batch.metrics["rollouts"], batch.metrics["reward/mean"], flush=True)
-        # Your code: train on the batch, then save_pretrained.
-        shutil.copytree(weights_of(step - 1), weights_of(step), dirs_exist_ok=True)
-        job.update_weights(weights_of(step), version=step)
-        save_checkpoint(step, job.state_dict())
+try:
+    with Job(HERE / "job.yaml", out=options.out, listen=options.listen, set=settings, state=saved["state"]) as job:
+        # This is needed without a checkpoint too: the servers may have the weights of a step that was not saved.
+        job.update_weights(weights_of(saved["step"]), version=saved["step"])
+        for step in range(saved["step"] + 1, options.steps + 1):
+            batch = job.batch(groups=3)
+            print(step, batch.metrics["rollouts"], batch.metrics["reward/mean"], flush=True)
+            # Your code: train on the batch, then save_pretrained.
+            shutil.copytree(weights_of(step - 1), weights_of(step), dirs_exist_ok=True)
+            job.update_weights(weights_of(step), version=step)
+            save_checkpoint(step, job.state_dict())
+except NoScoreError as error:
+    print(error, file=sys.stderr)
+    sys.exit(error.exit_code)  # so that the supervisor does not start the training again

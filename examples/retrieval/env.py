@@ -34,6 +34,6 @@ class Retrieval:
             return "", 0.0, True
         if tag != "search":
             return "End your reply with a search or an answer, in its tags.", 0.0, False
-        # Let an error of the retriever escape. The rollout then has no reward, and is not trained on.
+        # Let an error of the retriever escape. The job then stops, and trains on no wrong reward.
         passages = "\n\n".join(retriever.search(self.index, text, self.top_k))
         return f"<information>\n{passages or 'Nothing was found.'}\n</information>", 0.0, False

@@ -10,7 +10,7 @@
 from . import context, scoring, search, trainers
 from ._drift import check_logprobs
 from ._play import play
-from ._protocol._wire import JobError, NoTasksLeft
+from ._protocol._wire import JobError, NoScoreError, NoTasksLeft
 from ._rows._pictures import pictures
 from .aio import AsyncJob
 from .batch import Batch
@@ -28,4 +28,4 @@ from .run import Run, RunError
 from .scoring import Episode
 
 __version__ = "0.9.0"
-__all__ = ["AppendOnly", "AsyncJob", "Batch", "ContextTools", "CreditWarning", "Episode", "Evaluation", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Segments", "Sets", "Summarize", "arrays", "check_logprobs", "complete", "context", "filled", "gae", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["AppendOnly", "AsyncJob", "Batch", "ContextTools", "CreditWarning", "Episode", "Evaluation", "Job", "JobError", "NoScoreError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Segments", "Sets", "Summarize", "arrays", "check_logprobs", "complete", "context", "filled", "gae", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]

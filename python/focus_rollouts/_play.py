@@ -13,7 +13,7 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from typing import IO, Any, Unpack
 
-from ._protocol._wire import JobError
+from ._protocol._wire import JobError, NoScoreError
 from ._running import _caller, _interrupts, _program
 from ._running._bar import Bar
 from ._settings import _keys, _tasks
@@ -95,6 +95,8 @@ def play(
             raise JobError(
                 f"{command[0]} ended with the status {status} before the job did. {stderr.read().decode(errors='replace')}".strip()
             )
+    if "no_score" in result:
+        raise NoScoreError(_tasks.by_position(result["no_score"]))
     if "error" in result:
         raise JobError(_in_python(result["error"]))
     return Run(os.path.join(here, result["dir"]))

@@ -60,7 +60,7 @@ class Rollout:
     ) -> None:
         """Ends the rollout. Without a reward, the job's `reward` scores it.
 
-        reward: A number, or a text such as "0.5". Any other value is not a reward, and only becomes the output.
+        reward: A number. Any other value, also a text such as "0.5", is not a reward, and only becomes the output.
         agents: A score for each agent, by its name. The first argument can also be `{"reward": 0.5, "agents": {...}}`.
         output: The result of the program, which the job's rewards can take as `output`. Default: the first argument.
         error: Why the program failed. If the model has replied, that counts as its mistake, and the default reward is 0.
@@ -70,6 +70,8 @@ class Rollout:
             output = reward.get("output", reward) if output is None else output
             agents = reward["agents"] if agents is None and isinstance(reward.get("agents"), dict) else agents
             reward = reward.get("score", reward.get("reward"))
+        if texts := [score for score in (agents or {}).values() if isinstance(score, str | bytes)]:
+            raise _NoReward(f"the score of an agent is the text {texts[0]!r:.120}, and must be a number", str(texts[0]))
         scores = (
             None
             if agents is None
@@ -129,12 +131,8 @@ def _traceback(error: BaseException, seen: set[int]) -> str:
 
 def _as_reward(value: object) -> float | None:
     """Returns the reward that a value stands for, if any."""
-    if isinstance(value, str | bytes):
-        try:
-            number = float(value)
-        except ValueError:
-            return None
-        return number if abs(number) <= _MAX_REWARD else None  # "nan" can still be an answer
+    if isinstance(value, str | bytes):  # it can be the model's reply, which would then choose its own reward
+        return None
     return float(value) if hasattr(value, "__float__") else None
 
 

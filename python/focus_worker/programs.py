@@ -128,9 +128,6 @@ def result_of(function: object, value: object) -> dict[str, object]:
     if FRAME.get().pop("converted", None):
         scored.setdefault("no_reward", f"the function returned {shown(value)}, and focus reads {scored.get('reward')}")
     output = as_output(function, value["output"] if isinstance(value, dict) and has_both else value)
-    # "0.5" can be a reward or an answer, so a text gets both `reward` and `no_reward`, and the job decides.
-    if isinstance(value, (str, bytes)):
-        scored["no_reward"] = f"the function returned the text {output[:80]!r}"
     return {"output": output, **scored}
 
 

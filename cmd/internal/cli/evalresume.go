@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
@@ -47,6 +48,8 @@ func (o evalOptions) checkOut(dir string) error {
 // advised replaces the advice of focus run, which names flags that eval does not have.
 func (o evalOptions) advised(err error, sum job.Summary) error {
 	switch {
+	case errors.As(err, new(*engine.BrokenError)):
+		return o.brokenAdvice().addTo(err)
 	case o.out == "":
 		return err
 	case wrapsAny(err, job.ErrOtherCode, dataset.ErrDamaged, rundir.ErrNoManifest):

@@ -24,6 +24,7 @@ import (
 	"focus/cmd/internal/cli/evaluate"
 	"focus/cmd/internal/cli/metrics"
 	"focus/cmd/internal/cluster"
+	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/program"
@@ -318,6 +319,9 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, plan *job.Plan, 
 	if errors.Is(err, job.ErrOtherCode) {
 		return WithAdvice(err, "Restore it, use a new output folder, or delete the run with replace=True")
 	}
+	if errors.As(err, new(*engine.BrokenError)) {
+		return brokenAdviceForTraining().addTo(err)
+	}
 	sum.ResumeHelps = resumeHelps(sum, err)
 	return WithAdvice(err, cmp.Or(adviceForTraining(sum), adviceForFolderOfTraining(err)))
 }
@@ -366,6 +370,7 @@ func (o jobOptions) evaluate(ctx context.Context, r *job.Registry, file, dir str
 			e.plan.Workers = o.owner.Beside()
 		}
 		result, err := e.play(ctx, nil, newProgress(io.Discard, true), flags)
+		err = brokenAdviceForTraining().addTo(err) // in the place of the flags of focus eval
 		if err := cmp.Or(ctx.Err(), err); err != nil {
 			return err
 		}

@@ -23,6 +23,7 @@ const (
 	ExitRefused   = 2
 	ExitGaveUp    = 3
 	ExitProblems  = 4
+	ExitNoScore   = 5
 	ExitInterrupt = 130
 )
 
@@ -105,8 +106,9 @@ Exit codes:
   2    refused before anything started: arguments, job file, tasks, server, output folder
   3    gave up because the environment or the server kept failing
   4    focus doctor or focus verify found problems
+  5    your reward or environment gave no score; a restart would stop again
   130  stopped by a signal
-After 3 and 130 the files are valid. The last message says whether --resume can continue the run.`,
+After 3, 5 and 130 the files are valid. The last message says whether --resume can continue the run.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,

@@ -40,7 +40,7 @@ func resumeHelps(sum job.Summary, err error) blame.Resume {
 
 // needsFix reports whether an error has no verdict of its own, and would come again until the user acts.
 func needsFix(err error) bool {
-	if errors.As(err, new(*job.RefusedError)) || errors.As(err, new(*notice.FatalError)) || isOfDisk(err) {
+	if engine.IsBroken(err) || errors.As(err, new(*job.RefusedError)) || errors.As(err, new(*notice.FatalError)) || isOfDisk(err) {
 		return true
 	}
 	return wrapsAny(err, job.ErrBadRow, job.ErrNewReply, policy.ErrNoPictures, policy.ErrEcho)

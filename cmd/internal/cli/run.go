@@ -148,7 +148,7 @@ func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
 			return &exit{ExitBroke, errors.Join(err, perr)}
 		}
 	}
-	return outcome(ctx, dir, sum, err)
+	return outcome(ctx, dir, sum, brokenAdviceForRun(c, file, dir).addTo(err))
 }
 
 // outcome returns the exit code of the run in dir.
@@ -156,6 +156,10 @@ func outcome(ctx context.Context, dir string, sum job.Summary, err error) error 
 	switch {
 	case errors.Is(err, job.ErrStopped):
 		return &exit{ExitInterrupt, err}
+	case engine.IsBroken(err):
+		return &exit{ExitNoScore, err}
+	case errors.As(err, new(*engine.BrokenError)):
+		return &exit{ExitGaveUp, err} // the service of a reward may work again
 	case errors.Is(err, policy.ErrNoPictures):
 		// It is refused in the middle of a run too, because a resumed run would stop again.
 		return refused(advised(err, dir, sum))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/engine"
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
@@ -24,7 +25,7 @@ import (
 )
 
 // pythonRun is focus run for play of the Python package. It reads a request from standard input, and prints
-// one JSON object a line, with the key progress, note or warning. The last one has dir or error. A signal
+// one JSON object a line, with the key progress, note or warning. The last one has dir, error or no_score. A signal
 // or the end of the parent stops the run at once.
 type pythonRun struct {
 	runOptions
@@ -69,7 +70,11 @@ func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string)
 		if events.log != nil {
 			events.log.log(slog.LevelError, events.secrets.Scrub(p.withOut(err.Error(), dir)))
 		}
-		events.say("error", p.withOut(err.Error(), dir))
+		key := "error"
+		if engine.IsBroken(err) {
+			key = "no_score"
+		}
+		events.say(key, p.withOut(err.Error(), dir))
 		return err
 	}
 	events.send("dir", dir)
@@ -135,7 +140,7 @@ func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error
 		}
 	}
 	sum.ResumeHelps = resumeHelps(sum, err)
-	return outcome(ctx, dir, sum, err)
+	return outcome(ctx, dir, sum, brokenAdviceForPlay(dir).addTo(err))
 }
 
 // reporter must be called before the run in dir begins.

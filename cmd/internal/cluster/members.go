@@ -108,6 +108,10 @@ func (o *Owner) noteStatus(m *member, s status) {
 			o.play.Sample(at.Moment, at.For)
 		}
 	}
+	if s.Broken != nil && o.play != nil {
+		s.Broken.Task += " on worker " + m.worker.Name
+		o.play.err = cmp.Or(o.play.err, error(s.Broken))
+	}
 	if s.Reason == "" {
 		return
 	}

@@ -77,6 +77,8 @@ type status struct {
 	Unchecked bool
 	// NoPictures says that it is [policy.ErrNoPictures].
 	NoPictures bool
+	// Broken is set if the worker has left because the user's code gave no score.
+	Broken *engine.BrokenError
 	// Epoch is the epoch of the last orders that the worker has carried out.
 	Epoch    int
 	Progress rundir.Progress
@@ -168,6 +170,7 @@ type result struct {
 	Replies  replies.Entries
 	Results  engine.Results
 	Values   []engine.RewardValues
+	Applied  []engine.Applied
 	Failure  *failure
 }
 

@@ -84,6 +84,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 	}
 	p.Log.Import(task.Key(), r.Replies)
 	g := engine.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Count: r.Count, Results: r.Results, FirstValues: r.Values, Failure: r.Failure.restored()}
+	g.Applied = r.Applied
 	writeNow := false
 	p.change(func() { writeNow = p.recordResult(m, g) })
 	if writeNow {

@@ -81,6 +81,11 @@ func (s *session) run(parent context.Context) error {
 		err = nil
 	}
 	s.leave(parent, err)
+	// The coordinator stops the job. The worker stays, so that it is there when the job is resumed with on_error.
+	if errors.As(err, new(*engine.BrokenError)) {
+		s.notify("worker %s has %v", s.Name, err)
+		err = nil
+	}
 	if j != nil {
 		err = errors.Join(err, j.Close())
 	}
@@ -222,7 +227,8 @@ func (s *session) leave(ctx context.Context, why error) {
 	s.Replies.Asked += last.Progress.Replies.Asked
 	s.Replies.Replayed += last.Progress.Replies.Replayed
 	last.State = stateLeft
-	if why != nil {
+	last.Broken, _ = errors.AsType[*engine.BrokenError](why)
+	if why != nil && last.Broken == nil {
 		last.State = stateFailed
 		last.Verdict = blame.Of(why)
 		last.Reason = secret.Of(ctx).Scrub(why.Error())

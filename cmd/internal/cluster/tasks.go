@@ -168,7 +168,7 @@ func (t *tasks) Write(g engine.Group) error {
 	ctx := t.sending
 	q := t.s.queue
 	key := g.Task.Key()
-	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Count: g.Count, Results: g.Results, Values: g.FirstValues}
+	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Count: g.Count, Results: g.Results, Values: g.FirstValues, Applied: g.Applied}
 	if f := g.Failure; f != nil {
 		r.Failure = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Plan.Hiding(ctx)).Scrub(f.Detail), Verdict: blame.Of(f)}
 	}

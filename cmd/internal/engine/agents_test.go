@@ -217,7 +217,7 @@ func TestTheScoreOfARolloutWithAgents(t *testing.T) {
 		{name: "a score is no number", moves: "xo", score: xo(1, math.NaN()), want: new(0.0), cause: reward.CauseNotANumber},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			part := Reward{Weight: 1, OnError: ZeroOnError}.part(game(c.moves), c.score)
+			part := Reward{Weight: 1, OnError: scoring.OnErrorZero}.part(game(c.moves), c.score)
 			assert.Equal(t, c.want, part.Value)
 			if c.cause != "" {
 				assert.Equal(t, c.cause, part.Failure.Cause)

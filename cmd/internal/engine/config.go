@@ -49,6 +49,8 @@ type Group struct {
 	// FirstValues has the values that each reward gave to the group, for [ConstantRewards]. Only the first groups of an
 	// engine have it.
 	FirstValues []RewardValues
+	// Applied says which rewards gave numbers, and which gave None.
+	Applied []Applied
 	// Scored is the time at which the group had its rewards and advantages. It is zero if another machine
 	// has played the group.
 	Scored time.Time

@@ -37,6 +37,8 @@
 //     way (standstill.go). The log keeps no answer that the world gave after the standstill.
 //  15. The [Memory] of a group is the same in each of its tries. Its first row has what it leaves for later groups. If
 //     its search or its estimator fails, it leaves nothing.
+//  16. If the user's reward or environment gives no score, and the job does not say what the rollout then gets, the run
+//     stops and the group is not written (broken.go, none.go).
 //
 // # Who waits or retries
 //

@@ -77,7 +77,7 @@ type engine struct {
 }
 
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
-// the infrastructure kept failing, the error is a [*GaveUpError].
+// the infrastructure kept failing, the error is a [*GaveUpError]. If the user's code gave no score, it is a [*BrokenError].
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warnings))
 	defer cancel()

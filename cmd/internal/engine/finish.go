@@ -30,12 +30,16 @@ func (e *engine) finish(ctx context.Context, a *openGroup) {
 		}
 		if a.scorer.together() {
 			a.scorer.tree(timed, tree)
+			e.zeroNonesInTree(a.source, tree)
 		}
 		if a.treeNeedsEnv() {
 			return func() {
 				a.tries.forEnv++
 				e.restart(ctx, a)
 			}
+		}
+		if broken := e.brokenInTree(a.source, tree); broken != nil {
+			return func() { e.dropBroken(ctx, a, broken) }
 		}
 		found := e.findForCredit(timed, a)
 		if !e.willBeDropped(tree) {
@@ -140,8 +144,8 @@ func (e *engine) recordCredit(ctx context.Context, a *openGroup) bool {
 		return true
 	}
 	if f != nil && !playedAgain(f) {
-		e.Warnings.Warn(notice.CreditBroke,
-			fmt.Sprintf("the advantage estimator broke, so a group is not trained. The first error: %v", f))
+		e.Warnings.Warn(notice.CreditBroke, fmt.Sprintf("the advantage estimator broke, so a group cannot be trained. "+
+			"To leave such groups out, write `warnings: {credit-broke: show}`. The first error: %v", f))
 	}
 	e.recordResult(a, &a.breaker.Credit, &a.results.Credit, f)
 	return true

@@ -143,6 +143,10 @@ func (e *engine) receive(ctx context.Context, p workResult) {
 func (e *engine) apply(ctx context.Context, a *openGroup, p workResult) {
 	r := p.result
 	end := r.End().State
+	// The job stops before the rest of the tree is played, and before the breaker can give up with a vaguer error.
+	if broken := a.brokenIn(&end); broken != nil {
+		e.stopFor(ctx, broken)
+	}
 	a.count.Rollout(end, r.Failure)
 	if end.Done() {
 		a.count.Notes(ctx, &end, e.decode, a.tools(end.Task))

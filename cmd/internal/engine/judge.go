@@ -27,8 +27,11 @@ type Reward struct {
 	// Uncounted says that the reward's values are only recorded, and not added to the rollout's reward; see
 	// [rollout.Part].
 	Uncounted bool
-	// OnError says what a rollout gets if the reward breaks: 0 with [ZeroOnError], and no reward if it is empty.
-	OnError string
+	// OnError says what a rollout gets if the reward breaks: 0 with [scoring.OnErrorZero], and no reward with
+	// [scoring.OnErrorSkip]. If it is empty, the job stops with a [BrokenError], which names Section.
+	OnError, Section string
+	// IsOutcome says that the reward passes on that of the environment.
+	IsOutcome bool
 	// Text chooses the text that the reward reads: [TextAnswer], [TextReply], [TextPromptAndReply], or
 	// empty for its default.
 	Text string
@@ -47,8 +50,8 @@ func (s *Source) Judged() bool {
 	return slices.ContainsFunc(s.Rewards, func(r Reward) bool { return !r.Uncounted })
 }
 
-// ZeroOnError is the value of [Reward].OnError that gives a rollout 0 if the reward breaks because of the model's text.
-const ZeroOnError = "zero"
+// causeRewardPanic is the cause if the whole of a reward's Score panics.
+const causeRewardPanic = "reward_panic"
 
 // rewardScorer computes the rewards of rollouts that have ended.
 type rewardScorer struct {
@@ -61,6 +64,8 @@ type rewardScorer struct {
 	// early says that each rollout gets its rewards when it ends, because the search
 	// strategy reads them. Otherwise all rollouts of a task get them together.
 	early bool
+	// zeroesEnv says that the environment has `on_error: zero`, so the reward of a rollout can depend on its group.
+	zeroesEnv bool
 	// single says that the job has no environment, so that each rollout is one reply.
 	single bool
 	// retries is how often a reward is called again after an outage of a service that it uses.
@@ -75,7 +80,7 @@ type rewardScorer struct {
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.
-func (j *rewardScorer) together() bool { return len(j.rewards) > 0 && !j.early }
+func (j *rewardScorer) together() bool { return (len(j.rewards) > 0 || j.zeroesEnv) && !j.early }
 
 // tree sets the rewards of all rollouts of a tree. A reward can compare the rollouts of a call, as a majority vote
 // does. So each hint gets a call of its own, or hinted rollouts would change the rewards of the others.
@@ -162,7 +167,7 @@ func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []rewa
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			out = broken("reward_panic", "%v", r)
+			out = broken(causeRewardPanic, "%v", r)
 		}
 	}()
 	out = p.Score(ctx, samples)
@@ -189,7 +194,7 @@ func (p Reward) part(end rollout.State, s reward.Score) rollout.Part {
 		return out
 	}
 	out.Value = nil
-	if p.OnError == ZeroOnError && out.Failure.Class == rollout.FailureTask {
+	if p.OnError == scoring.OnErrorZero && out.Failure.Class == rollout.FailureTask {
 		out.Value = new(float64)
 	}
 	return out

@@ -132,9 +132,12 @@ func (a *openGroup) releaseLeftBehind(ctx context.Context) {
 // planFailed handles the error of a user's search: the task is handed back, gets a new tree, or ends with
 // one failed rollout.
 func (e *engine) planFailed(ctx context.Context, a *openGroup, err error) {
-	switch f := a.failure(a.search.Tree()); {
+	switch f, broken := a.failure(a.search.Tree()), e.brokenInTree(a.source, a.search.Tree()); {
 	case ctx.Err() != nil:
 		// The run is cancelled, and drops the group when it ends.
+	case broken != nil:
+		// The user's search may have failed only because a rollout has no reward.
+		e.dropBroken(ctx, a, broken)
 	case f != nil && playedAgain(f) && e.OutageWait.Limit >= 0:
 		// The user's search may have failed only because an outage has cost it a reward, so the task is handed back.
 		e.complete(a)

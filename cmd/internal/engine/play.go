@@ -209,7 +209,11 @@ func (at *expansionRun) settle(ctx context.Context, err error) *rollout.Failure 
 		}
 		return end.Failure
 	case at.scorer.early:
+		at.zeroBrokenEnd(end)
 		at.scorer.score(ctx, ofSearch, end)
+		at.zeroNones(end)
+	default:
+		at.zeroBrokenEnd(end)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/engine"
 	"focus/env/reward"
 	"focus/internal/fault/blame"
+	"focus/internal/turn/scoring"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -43,7 +44,9 @@ func values(all ...float64) setting {
 }
 
 // onErrorZero is for the first reward.
-func onErrorZero(j *job) { j.source.Rewards[0].OnError = engine.ZeroOnError }
+func onErrorZero(j *job) { j.source.Rewards[0].OnError = scoring.OnErrorZero }
+
+func onErrorSkip(j *job) { j.source.Rewards[0].OnError = scoring.OnErrorSkip }
 
 // recorded adds a reward that keeps its samples.
 func recorded(into *[]reward.Sample) setting {
@@ -77,19 +80,21 @@ func TestTheRewardsOfAJob(t *testing.T) {
 	})
 	checkRows(t, []rowsCase{
 		{"a weighted sum", two, settings{values(5, 3), scores(-0.5, value(2), value(6))}, zero},
-		{"one does not apply", two, settings{second(reward.Score{}), values(0, 0)}, zero},
-		{"none applies", two, settings{second(reward.Score{}), onErrorZero}, noReward},
-		{"one of two raises", two, settings{raises, values(0, 2)}, noReward},
+		{"one does not apply", two, settings{scores(1, reward.Score{}, reward.Score{}), values(4, 0)}, zero},
+		{"none applies", two, settings{scores(1, reward.Score{}, reward.Score{}), onErrorZero}, neither},
+		{"None beside a number under on_error zero", two, settings{second(reward.Score{}), onErrorZero}, zero},
+		{"None beside a number under on_error skip", two, settings{second(reward.Score{}), onErrorSkip}, noReward},
+		{"one of two raises", two, settings{raises, values(0, 2), onErrorSkip}, noReward},
 		{"on_error zero is for one part", two, settings{raises, values(0, 2), onErrorZero}, rows{"4: +1", "2: -1"}},
 		{"a held group is written if the reward has worked", two, settings{raises, onErrorZero, wholeRun}, zero},
-		{"NaN", two, settings{second(value(math.NaN()))}, noReward},
+		{"NaN", two, settings{second(value(math.NaN())), onErrorSkip}, noReward},
 		{"NaN under on_error zero", two, settings{second(value(math.NaN())), onErrorZero}, zero},
-		{"too large with its weight", two, settings{scores(4, value(1), value(-rollout.MaxReward/2))}, noReward},
+		{"too large with its weight", two, settings{scores(4, value(1), value(-rollout.MaxReward/2)), onErrorSkip}, noReward},
 		{"a crash is never 0", two, settings{crashes, onErrorZero}, noReward},
 		{"nor is one beside NaN", two, settings{second(crashWithNaN), onErrorZero}, noReward},
-		{"a panic is never 0", two, settings{panics, onErrorZero}, neither},
-		{"too few scores", two, settings{values(1), onErrorZero}, neither},
-		{"too many scores", two, settings{values(1, 2, 3)}, neither},
+		{"a panic", two, settings{panics, onErrorSkip}, neither},
+		{"too few scores", two, settings{values(1), onErrorSkip}, neither},
+		{"too many scores", two, settings{values(1, 2, 3), onErrorSkip}, neither},
 		{"all are scored again after an outage", two, settings{recovers}, zero},
 	})
 }

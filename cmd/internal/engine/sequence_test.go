@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/reward"
+	"focus/internal/turn/scoring"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -51,7 +52,7 @@ func TestTheTextOfAProgramWhosePromptsDoNotChain(t *testing.T) {
 				got = samples[0].Text
 				return []reward.Score{{Value: new(1.0)}}
 			}}
-			j := rewardScorer{rewards: []Reward{{Reward: reads, OnError: ZeroOnError}}, text: can.Text, sequences: &sequencer{can: can}}
+			j := rewardScorer{rewards: []Reward{{Reward: reads, OnError: scoring.OnErrorZero}}, text: can.Text, sequences: &sequencer{can: can}}
 			s := logOf(c.turns...).Ended(rollout.StopAnswered, nil)
 			j.score(t.Context(), ofWholeGroup, &s)
 			require.Equal(t, c.want, got)

@@ -10,6 +10,7 @@ import (
 	"focus/env"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/throttle"
+	"focus/internal/turn/scoring"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -24,6 +25,12 @@ type Source struct {
 	DropsEnvReward bool
 	// EnvFindsAnswer says that a reward above 0 proves that the environment has read the replies rightly.
 	EnvFindsAnswer bool
+	// EnvOnError and EnvSection are to the environment what [Reward].OnError and Section are to a reward. EnvSection is
+	// empty for a built-in environment, which never stops the job.
+	EnvOnError, EnvSection string
+	// EnvScores says that the environment is known to have code for a reward. EnvDrops says that it may leave a rollout
+	// without one on purpose.
+	EnvScores, EnvDrops bool
 	// Single says that there is no environment, so that each rollout is one reply.
 	Single bool
 	// Manager says how the context manager makes prompts differ from the episode.
@@ -122,6 +129,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 		firstValues: make([]watchedReward, len(s.Rewards)+1),
 	}
 	out.scorer.warnings = c.Warnings
+	out.scorer.zeroesEnv = s.EnvOnError == scoring.OnErrorZero
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
 	return out
 }

@@ -14,6 +14,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/standstill"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 	"focus/search"
 )
@@ -79,7 +80,7 @@ func TestWhichRewardIsRepeatedAfterAStandstill(t *testing.T) {
 				return []reward.Score{{Value: new(1.0)}}
 			}
 			j := &rewardScorer{standstills: unwatched()}
-			p := Reward{Reward: c.reward, OnError: ZeroOnError}
+			p := Reward{Reward: c.reward, OnError: scoring.OnErrorZero}
 			got := p.part(rollout.State{}, j.askUndisturbed(t.Context(), p, []reward.Sample{{Session: c.session}})[0])
 			require.Equal(t, c.calls, calls, name)
 			if c.scored {

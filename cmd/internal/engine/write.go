@@ -29,6 +29,7 @@ func (e *engine) write(a *openGroup) {
 	seconds := e.countSeconds(a)
 	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: cmp.Or(a.creditFailure, a.failure(a.search.Tree()))}
 	g.Scored = a.times.scored
+	g.Applied = e.appliedIn(a.source, g.Tree)
 	valued := a.recordFirstValues(g.Tree)
 	one := make(chan builtGroup, 1)
 	// The replies reach the file before the rows do, so that a run never has rows without their replies.

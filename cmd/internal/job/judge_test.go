@@ -128,6 +128,7 @@ func TestStrategyThatReadsRewardsGetsThemEarly(t *testing.T) {
 }
 
 func TestWhatBreaksIsNeverAScore(t *testing.T) {
+	const skips = "{kind: tested, on_error: skip}"
 	one := 1.0
 	broken := &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseRaised, Detail: "score.py:3: KeyError"}
 	down := &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: reward.CauseUnreachable, Detail: "connection refused"}
@@ -137,13 +138,13 @@ func TestWhatBreaksIsNeverAScore(t *testing.T) {
 		cause        string
 		want         *float64
 	}{
-		{"raised", "tested", func() []reward.Score { return []reward.Score{{Failure: broken}} }, reward.CauseRaised, nil},
+		{"raised", skips, func() []reward.Score { return []reward.Score{{Failure: broken}} }, reward.CauseRaised, nil},
 		{"raised, scored 0", "{kind: tested, on_error: zero}", func() []reward.Score { return []reward.Score{{Failure: broken}} }, reward.CauseRaised, new(float64)},
-		{"unreachable, never 0", "{kind: tested, on_error: zero}", func() []reward.Score { return []reward.Score{{Failure: down}} }, reward.CauseUnreachable, nil},
-		{"no number", "tested", func() []reward.Score { nan := math.NaN(); return []reward.Score{{Value: &nan}} }, reward.CauseNotANumber, nil},
+		{"unreachable", skips, func() []reward.Score { return []reward.Score{{Failure: down}} }, reward.CauseUnreachable, nil},
+		{"no number", skips, func() []reward.Score { nan := math.NaN(); return []reward.Score{{Value: &nan}} }, reward.CauseNotANumber, nil},
 		{"does not apply", "tested", func() []reward.Score { return []reward.Score{{}} }, "", nil},
-		{"a panic", "tested", func() []reward.Score { panic("oh") }, "reward_panic", nil},
-		{"too few scores", "tested", func() []reward.Score { return nil }, reward.CauseWrongLength, nil},
+		{"a panic", skips, func() []reward.Score { panic("oh") }, "reward_panic", nil},
+		{"too few scores", skips, func() []reward.Score { return nil }, reward.CauseWrongLength, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			// The first task is scored, so that the job does not give up.
@@ -183,7 +184,7 @@ func TestJobWithOnlyBrokenRewardsFails(t *testing.T) {
 		}
 		return out
 	}
-	_, _, err := run(t, opened(t, withReward(answering, score), questions(t, "tested")))
+	_, _, err := run(t, opened(t, withReward(answering, score), questions(t, "{kind: tested, on_error: skip}")))
 	gaveUp, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "%v", err)
 	require.ErrorContains(t, gaveUp, "score.py:3: KeyError: 'solution'")

@@ -210,7 +210,7 @@ func (l *Live) playerDeps(s *Source) *PlayerDeps {
 		Name:           s.Plan.Source,
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
 		OnlyObserved:   len(s.Rewards) > 0 && !s.Judged(),
-		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, s.Plan.isOutcome),
+		RewardsOutcome: slices.ContainsFunc(s.Rewards, func(r Reward) bool { return r.IsOutcome && r.Weight != 0 }),
 		Hint:           s.teacherKeys.Hint,
 		Tasks:          s.readableTasks,
 		WithPictures:   s.firstWithPictures,

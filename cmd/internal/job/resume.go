@@ -45,9 +45,10 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if old.Driven != p.Driven() {
 		return nil, fmt.Errorf("resume %s: a run that a trainer has started can only be continued by a trainer, and no other run can", dir)
 	}
-	if changed := p.changesSince(old.Config, p.Sources(), p.MayChange); len(changed) > 0 {
+	if changed := p.changesSince(old.Config, p.Sources(), p.mayChangeAtResume); len(changed) > 0 {
 		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run", dir, strings.Join(changed, "; "))
 	}
+	otherOnError := p.sameOnError(dir, old)
 	// All training sequences of a run store the same job and the same run id, so a resumed run keeps the job that it
 	// began with.
 	p.JSON = old.Config
@@ -68,7 +69,7 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if !complete {
 		return nil, p.reuseAgain(dir, old)
 	}
-	if err := p.sameFiles(dir, old); err != nil {
+	if err := cmp.Or(otherOnError, p.sameFiles(dir, old)); err != nil {
 		return nil, err
 	}
 	return p.summaryOfComplete(dir, old, run.Manifest)

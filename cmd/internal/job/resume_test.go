@@ -448,8 +448,8 @@ func TestResumeAfterARewardWasDown(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "run")
 	_, err = opened(t, withReward(answering, score), text, set...).Run(t.Context(), Options{Out: dir})
-	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
-	require.True(t, gaveUp, "got %v", err)
+	require.ErrorAs(t, err, new(*engine.BrokenError))
+	require.False(t, engine.IsBroken(err), "a supervisor must start it again")
 	got, err := resumed(t, good, text, dir, set...).Run(t.Context(), Options{Out: dir, Resume: true})
 	require.NoError(t, err)
 	require.Zero(t, got.RewardBroke)
@@ -497,7 +497,7 @@ func TestResumeCountsRolloutsToWhichNoRewardApplies(t *testing.T) {
 		}
 		return out
 	}
-	r, text, dir := withReward(answering, score), questions(t, "tested"), filepath.Join(t.TempDir(), "run")
+	r, text, dir := withReward(answering, score), questions(t, "{kind: tested, on_error: skip}"), filepath.Join(t.TempDir(), "run")
 	sum, err := opened(t, r, text, "run.concurrency=1", "run.give_up_after=5").Run(ctx, Options{Out: dir})
 	require.NoError(t, err)
 	require.Equal(t, 2, sum.Groups)

@@ -148,6 +148,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	}
 	d.Program = p.program()
 	d.EnvInPython = from.inPython()
+	from.readEnvOnError()
 	for _, s := range c.Reward {
 		r, err := p.registry.Rewards.Build(d, s)
 		if err != nil {
@@ -167,7 +168,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
 		}
 		r.Uncounted = from.isUncounted(s)
-		from.Rewards = append(from.Rewards, r)
+		from.Rewards = append(from.Rewards, from.withOnError(r, s))
 		from.needs = from.needs.and(p.withoutObserverLimits(s, needsOfReward(r.Reward)))
 	}
 	from.DropsEnvReward = from.dropsEnvReward()

@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"errors"
 
 	"github.com/tidwall/gjson"
 
@@ -42,8 +43,16 @@ type Shared struct {
 }
 
 func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
+	s, err := r.watchingNones(s)
+	if err != nil {
+		return err
+	}
 	s = recyclingSink{refusingSink{s, r.live.Plan.Warnings}}
-	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
+	err = r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
+	if broken, ok := errors.AsType[*engine.BrokenError](err); ok {
+		return broken // without the words about writing a group
+	}
+	return err
 }
 
 // thisProcess plays the tasks without other machines.

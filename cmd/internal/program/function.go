@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"focus/env/python"
-	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/internal/turn/scoring"
 	"focus/rollout"
@@ -60,15 +59,6 @@ func (p *Player) startFunction(ctx context.Context, t *execution) (process, erro
 			return end
 		},
 	}, err
-}
-
-// warnOfTextAsReward warns once if a text such as "42" has become the reward, because it may be the model's answer.
-func (p *Player) warnOfTextAsReward(ctx context.Context, t *execution, end exit) {
-	if end.noReward == "" || !p.job.MustReward && !p.job.RewardsOutcome {
-		return
-	}
-	p.job.warn(notice.ProgramReward, fmt.Sprintf("task %s: %s, which counts as its reward. If that is the answer, give the job a `reward` that scores it; otherwise return a number",
-		t.task.ID, p.secretMasker(ctx, t)(end.noReward)))
 }
 
 // checkReward returns an error if a reward is too large. The reward may be nil.

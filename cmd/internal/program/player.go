@@ -22,6 +22,7 @@ import (
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/internal/sandbox"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 
@@ -275,9 +276,9 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 		s.Settled, err = p.verify(ctx, t)
 	case p.command != nil:
 		// A command on the host gives no reward, so the rewards of the job decide alone.
-	case end.reward != nil || end.agents != nil:
+	case (end.reward != nil || end.agents != nil) && (end.noReward == "" || !p.job.MustReward && !p.job.RewardsOutcome):
+		// A result such as [3, 5] has both a reward and noReward. It may be the model's answer, so it never counts.
 		s = p.withOwnScores(s, end)
-		p.warnOfTextAsReward(ctx, t, end)
 	case end.timedOut || end.failure != "":
 		// Without a score, the model could escape a bad reward with a reply that crashes the function.
 		s.Settled = &rollout.Transition{Done: true, Outcome: new(0.0)}
@@ -288,14 +289,14 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 		// The function has returned its answer, and the job expects a number from it. A 0 would hide that mistake.
 		s.Stop = rollout.StopFailed
 		s.Failure = &rollout.Failure{
-			Class: rollout.FailureInfrastructure, Cause: "no_reward",
-			Detail: "the program gave no reward: " + p.secretMasker(ctx, t)(end.noReward) + ". Return a number, or score its output with a `reward` other than env",
+			Class: rollout.FailureInfrastructure, Cause: scoring.CauseNoReward,
+			Detail: p.secretMasker(ctx, t)(end.noReward) + ". Return a number, or score its output with a `reward` other than env",
 		}
 	case p.job.MustReward:
 		// The function has ended well and returned None. That is a mistake of its author, and no 0.
 		s.Stop = rollout.StopFailed
 		s.Failure = &rollout.Failure{
-			Class: rollout.FailureInfrastructure, Cause: "no_reward", Detail: "the program gave no reward, and the job has none: return a number, or add `reward`",
+			Class: rollout.FailureInfrastructure, Cause: scoring.CauseNoReward, Detail: "it returned None, and the job has no reward: return a number, or add `reward`",
 		}
 	}
 	return s, err

@@ -22,6 +22,7 @@ import (
 	"focus/internal/fault/throttle"
 	"focus/internal/sandbox"
 	"focus/internal/task/codetask"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 
@@ -244,19 +245,23 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 
 // failedScore returns a score without a value. The reply has not caused err, so 0 could punish a right one.
 func failedScore(t rollout.Task, err error) reward.Score {
+	return reward.Score{Failure: scoring.OfBuiltIn(failureOf(t, err))}
+}
+
+func failureOf(t rollout.Task, err error) *rollout.Failure {
 	if sandbox.IsOfProvider(err) {
 		// The provider of the sandboxes did not come back, or has rejected its key. That stops the job.
-		return reward.Score{Failure: blame.Failure(blame.Of(err), reward.CauseUnreachable, err)}
+		return blame.Failure(blame.Of(err), reward.CauseUnreachable, err)
 	}
 	if v := blame.Of(err); v == blame.Job || v == blame.Neighbour {
 		// The host is short of resources: the reply does not fit even alone, or its rollout will be generated again.
-		return reward.Score{Failure: blame.Failure(v, blame.CauseShortage, err)}
+		return blame.Failure(v, blame.CauseShortage, err)
 	}
 	if errors.Is(err, errUnusable) {
 		// The user has to mend the row, so the failure names it.
-		return reward.Score{Failure: blame.Failure(blame.Infrastructure, reward.CauseNoTruth, inRow(t, err))}
+		return blame.Failure(blame.Infrastructure, reward.CauseNoTruth, inRow(t, err))
 	}
-	return reward.Score{Failure: blame.Failure(blame.Infrastructure, reward.CauseCrashed, err)}
+	return blame.Failure(blame.Infrastructure, reward.CauseCrashed, err)
 }
 
 // runAgainIfLost runs the tests in new sandboxes if a provider has lost a sandbox. The reply can be the cause, so the

@@ -11,6 +11,7 @@ import (
 	"focus/env/internal/answers"
 	"focus/env/python"
 	"focus/env/reward"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 
@@ -62,7 +63,24 @@ func (s scorer) score(ctx context.Context, samples []reward.Sample) []reward.Sco
 		places = append(places, i)
 	}
 	for i, score := range s.loaded.Score(ctx, asked) {
+		if score.Failure != nil {
+			score = s.afterFailure(ctx, asked[i], score.Failure)
+		}
 		out[places[i]] = score
 	}
 	return out
+}
+
+// afterFailure gives 0 to a reply that math-verify cannot cope with, such as 9^{9^{9^9}}. Without a reward, that reply
+// would escape its loss. If a plain number fails too, the truth or the package is at fault, and there is no score.
+func (s scorer) afterFailure(ctx context.Context, sample reward.Sample, f *rollout.Failure) reward.Score {
+	if f.Class != rollout.FailureTask {
+		return reward.Score{Failure: scoring.OfBuiltIn(f)}
+	}
+	sample.Chosen = new("0")
+	if plain := s.loaded.Score(ctx, []reward.Sample{sample})[0]; plain.Failure != nil {
+		return reward.Score{Failure: scoring.OfBuiltIn(plain.Failure)}
+	}
+	extra, _ := json.Marshal(map[string]any{"answer": nil, "error": f.Cause}) // texts can always be written
+	return reward.Score{Value: new(0.0), Extra: extra}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/reward"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 
@@ -33,4 +34,24 @@ func TestARowWithoutAnAnswerGetsNoRewardAndShiftsNoOther(t *testing.T) {
 	require.Equal(t, rollout.FailureInfrastructure, scores[1].Failure.Class)
 	require.NoError(t, check(tasks[:1]))
 	require.ErrorContains(t, check(tasks), "tasks.jsonl:2")
+}
+
+func TestAReplyThatUsesUpTheTimeGetsZeroUnlessEachReplyWould(t *testing.T) {
+	const tower = "9^{9^{9^9}}"
+	late := reward.Score{Failure: &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseTimeLimit}}
+	slow := scorer{reward.Reward{Score: func(_ context.Context, samples []reward.Sample) []reward.Score {
+		if s := samples[0]; s.Answer() == tower || s.Task.ID == "slow truth" {
+			return []reward.Score{late}
+		}
+		return []reward.Score{{Value: new(1.0)}}
+	}}}
+	scoreOf := func(id rollout.TaskID) reward.Score {
+		sample := reward.Sample{Task: rollout.Task{ID: id, Truth: json.RawMessage(`"0"`)}, Completion: []rollout.Message{rollout.Assistant(tower)}}
+		return slow.score(t.Context(), []reward.Sample{sample})[0]
+	}
+
+	require.Equal(t, new(0.0), scoreOf("plain").Value)
+	require.Nil(t, scoreOf("plain").Failure)
+	require.Nil(t, scoreOf("slow truth").Value)
+	require.True(t, scoring.IsOfBuiltIn(scoreOf("slow truth").Failure), "it must not stop the job")
 }

@@ -22,6 +22,9 @@ const (
 func (p Part) Catch(err *error) {
 	if r := recover(); r != nil {
 		*err = fmt.Errorf("panic: %v\n%s", r, debug.Stack())
+		if p == InEnvironment {
+			*err = BrokenCode(*err)
+		}
 	}
 	if *err == nil {
 		return

@@ -3,7 +3,7 @@ package notice
 // The codes of rewards, environments and the user's Python code.
 var (
 	RewardBroke = define("reward-broke",
-		"A reward raised an error or gave no number. Unless its weight is 0, the rollout has no reward.",
+		"A reward gave no score, and the job went on: it has `on_error: skip`, its weight is 0, or it is built in. Unless its weight is 0, the rollout has no reward.",
 		"Fix the first error that the warning shows. `focus help tasks` says what becomes of such a rollout.")
 	RewardErrors = define("reward-errors",
 		"A reward raises errors of several types. One of them may mean that a service is down.",
@@ -48,7 +48,7 @@ var (
 		"The job did not run for over a second, as when a scheduler or Ctrl-Z suspends it. So focus repeats the rollouts and rewards that were under way, with their tool calls.",
 		"Nothing, if the job was suspended. Otherwise check whether the machine swaps.")
 	EnvBroke = define("env-broke",
-		"A method of the environment, such as `step`, raised an error or ran out of time. So a rollout has no reward.",
+		"A method of the environment, such as `step`, raised an error or ran out of time. With `on_error: skip`, its rollout has no reward.",
 		"Fix the first error that the warning shows. `focus help environments` says what becomes of such a rollout.")
 	EnvConvention = define("env-convention",
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
@@ -90,13 +90,13 @@ var (
 		"A Python object reads variables that had other values when the run began.",
 		"If the earlier rollouts must get the new values too, start a new run.")
 	CreditBroke = define("credit-broke",
-		"An advantage estimator in Python has raised an error, taken too long or returned no usable numbers. That group is not trained.",
-		"Let the code cope with any group, also with one rollout or equal rewards. Then run the job again with `--reuse`.")
+		"An advantage estimator in Python has raised an error, taken too long or returned no usable numbers, so its group cannot be trained.",
+		"Let the code cope with any group, also with one rollout or equal rewards. Then run the job again with `--reuse`. To leave such groups out, write `warnings: {credit-broke: show}`.").stops()
 	ValueBatch = define("value-batch",
 		"A value model in Python fails on large batches, or its values depend on the other nodes of a batch.",
 		"Lower `value.batch`. With 1, no result depends on timing.")
 	RehearsalFailed = define("rehearsal-failed",
-		"In the check at the start, your Python code has raised an error on made-up input. If that happens in the run, the rollout or its group is not trained.",
+		"In the check at the start, your Python code has raised an error on made-up input. If that happens in the run, the job stops, or the rollout is not trained.",
 		"Let the code cope with any reply of the model. If only the made-up input can cause the error, do nothing.")
 	PythonOverloaded = define("python-overloaded",
 		"Several calls reached their time limit together, or a worker ended. They run again with fewer at once.",
@@ -113,9 +113,6 @@ var (
 	ProgramAnswer = define("program-answer",
 		"The text that a reward got may not be the answer of the agent program.",
 		"Print the answer last and logs to the standard error, or choose the text as the warning says.")
-	ProgramReward = define("program-reward",
-		"The function of the agent program returned a text with a number, which counts as its reward.",
-		"Return a number for a reward. If the text is the answer, give the job a `reward`.")
 	ProgramFailed = define("program-failed",
 		"The agent program failed after a reply, which counts as a mistake of the model.",
 		"Fix the program, unless only a wrong reply makes it fail.")

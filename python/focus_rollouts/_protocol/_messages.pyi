@@ -48,6 +48,7 @@ class EndRequest(TypedDict):
 # cmd/internal/training/jobapi.errorReply, which Go writes.
 class ErrorReply(TypedDict):
     error: str
+    no_score: NotRequired[bool]
 
 # cmd/internal/cli/evaluate.Report, which Go writes.
 class EvaluateReply(TypedDict):

@@ -40,6 +40,15 @@ class NoTasksLeft(JobError):
     """The job has fewer tasks left than the batch needs. A smaller batch gets the rest."""
 
 
+class NoScoreError(JobError):
+    """The job has stopped, because your reward or environment gave no score. A restart would stop again.
+
+    A script under a supervisor should end with `exit_code`, as `focus run` does.
+    """
+
+    exit_code = 5
+
+
 class Hangup:
     """Lets another thread end the requests of a call."""
 
@@ -139,9 +148,12 @@ def request(
 def _read(answer: http.client.HTTPResponse) -> pa.Buffer:
     if answer.status != 200 or answer.length is None:
         message = answer.read().decode(errors="replace")
+        kind = NoTasksLeft if answer.status == 410 else JobError
         with contextlib.suppress(ValueError, KeyError):
-            message = json.loads(message)["error"]
-        raise (NoTasksLeft if answer.status == 410 else JobError)(message)
+            reply = json.loads(message)
+            message = reply["error"]
+            kind = NoScoreError if reply.get("no_score") else kind
+        raise kind(message)
     body = pa.allocate_buffer(answer.length)  # Arrow's pool uses the pages of earlier batches again
     if answer.readinto(body) != body.size:
         raise ConnectionError("the answer is not complete")

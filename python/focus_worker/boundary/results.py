@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import inspect
 import json
 import math
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from ..runtime.blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
 from ..runtime.calls import FRAME, Limit, Unsupported
 from ..runtime.files import FOLDERS, short
-from .forms import converted, only_item
+from .forms import converted, only_item, shown
 from .metrics import MAX_DEPTH, metrics_of
 
 if TYPE_CHECKING:
@@ -85,12 +86,16 @@ def as_number(function: object, value: Any) -> float | None:
     """Returns a score as a float, or None.
 
     The forms are a boolean or a number, also of NumPy or torch, and also alone in a list. It raises NoScore for
-    anything that is no finite number.
+    anything that is no finite number, also for a text such as "0.5".
     """
     if value is None:
         return None
     try:
         item = value if type(value) is float else number_in(value)
+        # The text can be a judge's verdict. It can also be the model's reply, which would then choose its own reward.
+        if isinstance(item, (str, bytes, bytearray, memoryview, collections.UserString)):
+            advice = "a text is never a score. If the model cannot choose it, return float(text)"
+            raise NoScore(function, f"the text {shown(item)}", advice)
         number = float(item)
     except (TypeError, ValueError, RuntimeError, OverflowError):
         number = math.nan
@@ -98,17 +103,11 @@ def as_number(function: object, value: Any) -> float | None:
         raise NoScore(
             function, repr(text_of(value)), "a score is a finite number, or None if the reward does not apply"
         )
-    # The text can be a judge's verdict. It can also be the model's reply, which then chooses its own reward.
-    if isinstance(item, (str, bytes, bytearray)):
-        advice = f"That is a text, and focus takes it for {number:g}. If that is right, return float(text)"
-        converted(function, "its score", value, advice)
     return number
 
 
 def number_in(value: Any) -> Any:
     item: Any = only_item(value)
-    if isinstance(item, (str, bytes)) and isinstance(value, (list, tuple)):
-        raise TypeError  # no release has read ["0.5"] here, so no job needs it
     return item.item() if hasattr(item, "item") else item
 
 
@@ -138,8 +137,8 @@ def split_mistake(result: object) -> tuple[object, StepAnswer]:
     if not isinstance(result, dict) or "mistake_turn" not in result:
         return result, {}
     rest = {key: value for key, value in result.items() if key != "mistake_turn"}
-    shown = rest if rest.keys() - {"result"} else rest.get("result", "")
-    return shown, mistake_of(result["mistake_turn"])
+    read = rest if rest.keys() - {"result"} else rest.get("result", "")
+    return read, mistake_of(result["mistake_turn"])
 
 
 def mistake_of(turn: object) -> StepAnswer:

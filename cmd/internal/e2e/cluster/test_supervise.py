@@ -28,6 +28,9 @@ class SuperviseTest(unittest.TestCase):
     def test_the_tries_end(self):
         self.assertEqual(self.supervise("echo try >>log; exit 3"), (3, ["try"] * 3))
 
+    def test_a_job_that_broken_code_has_stopped_is_not_started_again(self):
+        self.assertEqual(self.supervise("echo try >>log; exit 5"), (5, ["try"]))
+
     def test_a_long_life_uses_up_no_try(self):
         self.assertEqual(self.supervise("echo try >>log; test $(wc -l <log) = 5", steady="0"), (0, ["try"] * 5))
 

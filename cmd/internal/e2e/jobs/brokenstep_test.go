@@ -51,17 +51,17 @@ func TestAnErrorOfTheEnvironmentIsNeverScoredByAReward(t *testing.T) {
 	slowtest.NeedPython(t)
 	t.Parallel()
 	withReward := "reward=" + textFile(t, "score.py", "def score(response): return 7")
-	const zero = "env.on_error=zero"
+	const zero, skip = "env.on_error=zero", "env.on_error=skip"
 	for _, c := range []struct {
 		name, last   string
 		set          []string
 		good, broken *float64
 	}{
-		{"step", "trip", nil, new(3.0), nil},
-		{"step and a reward", "trip", []string{withReward}, new(7.0), nil},
+		{"step", "trip", []string{skip}, new(3.0), nil},
+		{"step and a reward", "trip", []string{skip, withReward}, new(7.0), nil},
 		{"step scored 0", "trip", []string{zero}, new(3.0), new(0.0)},
 		{"step scored 0 and a reward", "trip", []string{zero, withReward}, new(7.0), new(0.0)},
-		{"get_reward after a limit", "stumble", []string{withReward, "run.retries=-1"}, new(7.0), nil},
+		{"get_reward after a limit", "stumble", []string{skip, withReward}, new(7.0), nil},
 		{"get_reward after a limit scored 0", "stumble", []string{zero, withReward}, new(7.0), new(0.0)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestAnEvaluationShowsTheErrorOfStep(t *testing.T) {
 	slowtest.NeedPython(t)
 	t.Parallel()
 	withReward := "reward=" + textFile(t, "score.py", "def score(response): return 7")
-	for _, onError := range []string{`""`, "zero"} {
+	for _, onError := range []string{"skip", "zero"} {
 		code, out, errs := focus(t, "eval", walkJob(t, "trip"), "--quiet", "--rollouts", "2", "--set", withReward, "--set", "env.on_error="+onError)
 		require.Equal(t, cmd.ExitDone, code, errs)
 		assert.Contains(t, out+errs, "NameError", onError)

@@ -25,7 +25,7 @@ MODEL = REPOSITORY / "policy/tinylm/model"
 ALERTS = (REPOSITORY / "examples/cluster/alerts.yaml").read_text()
 SMALL: dict[str, Any] = {
     "tasks": "tasks.jsonl",
-    "reward": "score.py",
+    "reward": {"path": "score.py", "on_error": "skip"},
     "policy": "tinylm",
     "search": {"size": 2},
     "agent": {"max_tokens": 4},

@@ -59,7 +59,7 @@ OUTAGES = "outages"
 # The values of `env` that are games with `step`, and their keys.
 STEPS: dict[str, Json | str] = {
     "step": "step.py",
-    "step_raises": {"path": "broken_step.py", "name": "BrokenStep"},
+    "step_raises": {"path": "broken_step.py", "name": "BrokenStep", "on_error": "skip"},
     "step_zero": {"path": "broken_step.py", "name": "BrokenScore", "on_error": "zero"},
 }
 
@@ -217,7 +217,9 @@ def episode_reward(f: Features) -> str:
 
 
 def rewards(f: Features, env: str) -> list[Json | str]:
-    last_reply = {"path": "last_reply.py", "name": "fragile" if f["reward"] == "raises" else "score"}
+    last_reply = {"path": "last_reply.py", "name": "score"}
+    if f["reward"] == "raises":
+        last_reply |= {"name": "fragile", "on_error": "skip"}
     found: list[Json | str] = [last_reply if env == "single" else "env"]
     if env != "single" and f["reward"] in ("sum", "raises"):
         found.append({**last_reply, "weight": ADDED_WEIGHT})

@@ -87,7 +87,7 @@ def play(found: Findings, job: Job, rollout: Rollout) -> game.Game:
 
 
 def check_broken(found: Findings, job: Job, rollout: Rollout, state: game.Game) -> None:
-    """After an exception in `step` or `get_reward`, a rollout has no reward. With `on_error: zero` it gets 0."""
+    """After an exception in `step` or `get_reward`, `on_error: skip` gives no reward, and `zero` gives 0."""
     info = rollout.last["info"]
     found.need("traceback", game.BUG in info.get("volatile", {}).get("failure_detail", ""), info.get("volatile"))
     found.need("a reward reads a broken episode", not info.get("rewards"), info.get("rewards"))

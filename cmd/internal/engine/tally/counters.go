@@ -89,10 +89,10 @@ func (c *Counters) Failure(t rollout.Task, f *rollout.Failure) {
 	defer c.mu.Unlock()
 	count(&c.t.Failures, f.Cause, 1)
 	if f.Cause == RefusedRequest {
-		c.t.First.Refusal = cmp.Or(c.t.First.Refusal, fmt.Sprintf("%s: %s", describeTask(t), f.Detail))
+		c.t.First.Refusal = cmp.Or(c.t.First.Refusal, fmt.Sprintf("%s: %s", DescribeTask(t), f.Detail))
 		return
 	}
-	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("%s: %s", describeTask(t), f.Error()))
+	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("%s: %s", DescribeTask(t), f.Error()))
 }
 
 // Retry counts a rollout that is played again.
@@ -193,7 +193,7 @@ func (c *Counters) countFailures(s rollout.State) (float64, bool) {
 	for _, p := range s.Parts {
 		if f := p.Failure; f != nil {
 			count(&c.t.Failures, f.Cause, 1)
-			example := fmt.Sprintf("%s: %s", describeTask(s.Task), f.Detail)
+			example := fmt.Sprintf("%s: %s", DescribeTask(s.Task), f.Detail)
 			switch {
 			case p.Uncounted:
 				c.t.First.Uncounted = cmp.Or(c.t.First.Uncounted, example)
@@ -214,7 +214,7 @@ func (c *Counters) countFailures(s rollout.State) (float64, bool) {
 		if envBroke {
 			c.t.EnvBroke++
 		}
-		*first = cmp.Or(*first, fmt.Sprintf("%s: %s", describeTask(s.Task), f.Detail))
+		*first = cmp.Or(*first, fmt.Sprintf("%s: %s", DescribeTask(s.Task), f.Detail))
 	}
 	v, ok := s.Reward()
 	if !ok {
@@ -319,8 +319,8 @@ func TotalsFrom(before Tally) *Totals {
 	return t
 }
 
-// describeTask names a task with its source and its row, as far as it has them.
-func describeTask(t rollout.Task) string {
+// DescribeTask names a task with its source and its row, as far as it has them.
+func DescribeTask(t rollout.Task) string {
 	name := "task " + string(t.ID)
 	if t.Source != "" {
 		name += " of " + t.Source

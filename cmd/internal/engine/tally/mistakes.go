@@ -40,5 +40,5 @@ func exampleOf(t rollout.Task, f rewind.Finding) string {
 	if f.Cause == rewind.Unnamed || f.Cause == rewind.NoMistake {
 		return ""
 	}
-	return fmt.Sprintf("%s: %.300s", describeTask(t), f.Note)
+	return fmt.Sprintf("%s: %.300s", DescribeTask(t), f.Note)
 }

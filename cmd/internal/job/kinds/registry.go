@@ -3,17 +3,11 @@ package kinds
 import (
 	"focus/cmd/internal/job"
 	contexts "focus/context"
-	"focus/env"
 	"focus/internal/config"
 	"focus/parser"
 	"focus/policy"
 	"focus/search"
 )
-
-// RegisterEnv implements [focus/cmd.RegisterEnv].
-func RegisterEnv[C any](r *job.Registry, kind, doc string, build func(C) (env.Env, error)) {
-	config.Register(&r.Envs, kind, doc, func(_ job.Deps, c C) (env.Env, error) { return build(c) })
-}
 
 // RegisterPolicy implements [focus/cmd.RegisterPolicy].
 func RegisterPolicy[C any](r *job.Registry, kind, doc string, build func(C) (policy.Policy, error)) {

@@ -17,6 +17,7 @@ import (
 	"focus/env/reward/mathverify"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
+	"focus/internal/turn/scoring"
 )
 
 // RegisterReward implements [focus/cmd.RegisterReward].
@@ -99,8 +100,8 @@ type rewardConfig[C any] struct {
 	// Weight is multiplied with the value before the rewards of a job are added up. With 0, the reward is only
 	// recorded. Default 1.
 	Weight float64 `yaml:"weight"`
-	// OnError says what a rollout gets if the reward raises an error or reaches its time limit
-	// on the model's text. With `zero` the value is 0. Default: the rollout has no reward.
+	// OnError says what a rollout gets if your reward raises an error, reaches its time limit or returns no score. With
+	// `zero` the value is 0, and with `skip` the rollout has no reward. A resume may change it. Default: the job stops.
 	OnError string `yaml:"on_error"`
 	// Text chooses what the reward scores: `answer`, `reply` or `prompt_and_reply`; see `focus help
 	// reference/rewards`. Default: what the function's own trainer passes, or else the answer.
@@ -116,9 +117,7 @@ func (c rewardConfig[C]) Validate() error {
 	if own, ok := any(c.Own).(interface{ Validate() error }); ok {
 		errs = append(errs, own.Validate())
 	}
-	if c.OnError != "" && c.OnError != engine.ZeroOnError {
-		errs = append(errs, fmt.Errorf("on_error: %q is not %q; leave the key out if such rollouts should have no reward", c.OnError, engine.ZeroOnError))
-	}
+	errs = append(errs, scoring.CheckOnError(c.OnError))
 	if !slices.Contains([]string{"", engine.TextAnswer, engine.TextReply, engine.TextPromptAndReply}, c.Text) {
 		errs = append(errs, fmt.Errorf("text: %q is not %s, %s or %s", c.Text, engine.TextAnswer, engine.TextReply, engine.TextPromptAndReply))
 	}

@@ -88,7 +88,7 @@ func RehearseCredit(ctx context.Context, m credit.Method, r Rehearsal) error {
 			group := r.group(float64(worst))
 			group.episodes.State = states[strconv.Itoa(term)]
 			err := e.score(ctx, asks, group, &scorerResult{})
-			if err := e.afterRehearsal(err, name, "A group in which that happens is not trained"); err != nil {
+			if err := e.afterRehearsal(err, name, "If that happens in the run, the job stops"); err != nil {
 				return err
 			}
 		}

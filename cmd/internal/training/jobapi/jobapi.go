@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"focus/cmd/internal/engine"
 	"focus/cmd/internal/program"
 	"focus/cmd/internal/training"
 	"focus/internal/fault/notice"
@@ -81,6 +82,8 @@ type (
 	}
 	errorReply struct {
 		Error string `json:"error"`
+		// NoScore says that the job has stopped because the user's reward or environment gave no score.
+		NoScore bool `json:"no_score,omitempty"`
 	}
 )
 
@@ -190,7 +193,7 @@ func handler[R any](serve func(context.Context, R) (any, error)) http.HandlerFun
 }
 
 func refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
-	_ = send(w, status, errorReply{Error: secret.Of(r.Context()).Scrub(err.Error())}) // a text can always be encoded
+	_ = send(w, status, errorReply{Error: secret.Of(r.Context()).Scrub(err.Error()), NoScore: engine.IsBroken(err)}) // a text can always be encoded
 }
 
 // send answers with Arrow or JSON. After an error nothing was sent.

@@ -15,7 +15,6 @@ import torch
 from ... import scoring
 from ..._episodes import asked_by, from_sample
 from ..._guest._shared_loop import outside_of_loop
-from ..._protocol._warnings import warn
 from .episode import Episode
 from .generation import Generation, Record, tools_of
 from .internals import (
@@ -30,8 +29,6 @@ from .prompts import images_of
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
     from trl import GRPOTrainer
-
-_RETURNED_TEXT: set[str] = set()  # the names of the reward functions that a warning has named for that
 
 RECORD = "focus_record"
 """The key beside a score that names its `Record`. Its value is a text, because a number would become a metric."""
@@ -143,17 +140,15 @@ def _numbers(name: str, returned: Iterable[Any], count: int) -> list[float]:
     scores = [
         value.get("score", value.get("reward", value)) if isinstance(value, dict) else value for value in returned
     ]
+    # The text can be a judge's verdict. It can also be the model's reply, which would then choose its own reward.
+    if texts := [value for value in scores if isinstance(value, (str, bytes, bytearray))]:
+        advice = "a text is never a score. If the model cannot choose it, return float(text)"
+        raise TypeError(f"the reward function {name} returned the text {texts[0]!r:.120}; {advice}")
     numbers = [math.nan if value is None else float(value) for value in scores]
     if len(numbers) != count or any(map(math.isinf, numbers)):
         raise ValueError(
             f"the reward function {name} got {count} completions and returned {numbers}: return a finite number or None for each"
         )
-    # The text can be a judge's verdict. It can also be the model's reply, which then chooses its own reward.
-    texts = [value for value in scores if isinstance(value, (str, bytes))]
-    if texts and name not in _RETURNED_TEXT:
-        _RETURNED_TEXT.add(name)
-        advice = "That is a text, and focus takes it for a number. If that is right, return float(text)"
-        warn("value-converted", f"the reward function {name} returned {texts[0]!r:.120} as its score. {advice}")
     return numbers
 
 

@@ -80,4 +80,6 @@ class Verifiers(Environment):
         trace.nodes.append(vf.MessageNode(parent=len(messages) - 1, message=reply, sampled=True))
         await call.run(task.score, trace)
         metrics = {**trace.metrics, **{name: r and r.score for name, r in trace.rewards.items()}}
-        return {"messages": [], "done": True, "outcome": as_number(task.score, trace.reward), **metrics_of(metrics)}
+        # Since verifiers 0.5, a reward can drop a rollout. Its sum is then 0, which the reply has not earned.
+        outcome = None if getattr(trace, "dropped", None) else as_number(task.score, trace.reward)
+        return {"messages": [], "done": True, "outcome": outcome, **metrics_of(metrics)}

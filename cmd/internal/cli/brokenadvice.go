@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"focus/cmd/internal/engine"
+	"focus/internal/turn/scoring"
+)
+
+// brokenAdvice says in the terms of one entrance how a job goes on after broken code has stopped it.
+type brokenAdvice struct {
+	// goOn returns the sentence for going on with a value of a key on_error.
+	goOn func(key, value string) string
+	// afterMending is the sentence for changed code. A command stands at its end, so that it can be copied.
+	afterMending string
+}
+
+// addTo appends the advice to the stop for broken code. It returns any other error as it is.
+func (a brokenAdvice) addTo(err error) error {
+	broken, ok := errors.AsType[*engine.BrokenError](err)
+	if !ok {
+		return err
+	}
+	var lines []string
+	if broken.Section != "" {
+		value := scoring.OnErrorZero
+		if broken.OnlySkip {
+			value = scoring.OnErrorSkip
+		}
+		lines = append(lines, a.goOn(broken.Section+".on_error", value))
+	}
+	return advisedBroken{broken, append(lines, a.afterMending)}
+}
+
+// advisedBroken is the stop for broken code with its advice. Each sentence has a line of its own.
+type advisedBroken struct {
+	error
+	lines []string
+}
+
+func (e advisedBroken) Error() string { return e.error.Error() + "\n" + strings.Join(e.lines, "\n") }
+func (e advisedBroken) Unwrap() error { return e.error }
+
+func brokenAdviceForRun(c *cobra.Command, file, dir string) brokenAdvice {
+	return brokenAdvice{
+		goOn: func(key, value string) string {
+			return fmt.Sprintf("To go on with %s, run the same command with --resume --set %s", value, shellWord(key)+"="+value)
+		},
+		afterMending: "With mended code, this command uses the model's replies again: " + commandToReuse(c, file, dir),
+	}
+}
+
+func brokenAdviceForPlay(dir string) brokenAdvice {
+	return brokenAdvice{
+		goOn: func(key, value string) string {
+			return fmt.Sprintf("To go on with %s, call play again with out=%q, set={%q: %q}", value, dir, key, value)
+		},
+		afterMending: fmt.Sprintf("With mended code, play uses the model's replies again if you pass reuse=%q and another out", dir),
+	}
+}
+
+func brokenAdviceForTraining() brokenAdvice {
+	return brokenAdvice{
+		goOn: func(key, value string) string {
+			return fmt.Sprintf("To go on with %s, start the training again with the key %s=%s", value, key, value)
+		},
+		afterMending: "With mended code, give the training a new `out`",
+	}
+}
+
+func (o evalOptions) brokenAdvice() brokenAdvice {
+	advice := brokenAdvice{afterMending: "With mended code, start the evaluation again"}
+	flags := "--set"
+	if o.out != "" {
+		flags = "--resume --set"
+		advice.afterMending += " with another --out"
+	}
+	advice.goOn = func(key, value string) string {
+		return fmt.Sprintf("To go on with %s, run the same command with %s %s", value, flags, shellWord(key)+"="+value)
+	}
+	return advice
+}
+
+// AdviseJobInGo appends the advice for a job whose parts are Go values to the stop for broken code.
+func AdviseJobInGo(err error, dir string) error {
+	return brokenAdvice{
+		goOn: func(_, value string) string {
+			return fmt.Sprintf("For %s, set Job.OnError = %[1]q, or the key on_error of a part in Job.Keys", value)
+		},
+		afterMending: fmt.Sprintf("Choose another folder. With Job.Reuse = %q, the new run takes the replies of this one", dir),
+	}.addTo(err)
+}
+
+// commandToReuse returns the command line of c, changed so that it plays the job into a new folder with the replies of
+// the run in dir.
+func commandToReuse(c *cobra.Command, file, dir string) string {
+	words := []string{c.CommandPath(), shellWord(file)}
+	set, _ := c.Flags().GetStringArray("set") // focus run has this flag
+	for _, override := range set {
+		words = append(words, "--set", shellWord(override))
+	}
+	for _, name := range []string{"listen", "queue"} {
+		if flag := c.Flags().Lookup(name); flag != nil && flag.Changed {
+			words = append(words, "--"+name+"="+shellWord(flag.Value.String()))
+		}
+	}
+	return strings.Join(append(words, "--reuse", shellWord(dir), "--out", shellWord(unusedFolder(dir))), " ")
+}
+
+// unusedFolder returns dir with the first number for which there is no such folder yet.
+func unusedFolder(dir string) string {
+	for n := 2; ; n++ {
+		name := fmt.Sprintf("%s-%d", filepath.Clean(dir), n)
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+	}
+}
