@@ -103,8 +103,9 @@ func TestEachCallOfAChainIsAFold(t *testing.T) {
 			want: []string{"task", "n1", "n2", "task"}, folds: 1, steps: 3,
 		},
 		"one has unusable notes": {
-			edit: at(2, func(*contexts.Result) error { return &contexts.IncompleteError{} }),
-			want: []string{"task", "n1", "n2"}, folds: 1, steps: 2,
+			Config: Config{MaxFoldFailures: 1},
+			edit:   at(2, func(*contexts.Result) error { return &contexts.IncompleteError{} }),
+			want:   []string{"task", "n1", "n2"}, folds: 1, steps: 2,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,7 +124,7 @@ func TestEachCallOfAChainIsAFold(t *testing.T) {
 func TestTheLimitOfTokensEndsAChainWithoutAReply(t *testing.T) {
 	first := playTask(t, readingAgent(t, Config{}, reader{chunks: 1}))
 	limit := first.Generated() + 20
-	s := playTask(t, readingAgent(t, Config{MaxRolloutTokens: limit}, reader{chunks: 100}))
+	s := playTask(t, readingAgent(t, Config{MaxRolloutTokens: limit, MaxFoldFailures: 1}, reader{chunks: 100}))
 	require.True(t, s.Truncated)
 	require.LessOrEqual(t, s.Generated(), limit)
 	require.Greater(t, s.Folds(), 1)

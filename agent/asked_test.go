@@ -93,7 +93,7 @@ func TestEachTurnOfAskJoinsTheRolloutOnce(t *testing.T) {
 		"unusable notes":        {err: &contexts.IncompleteError{}, want: "a b", steps: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := playOnce(t, Config{}, func(ctx context.Context, in *contexts.Compaction) (contexts.Result, error) {
+			s := playOnce(t, Config{MaxFoldFailures: 1}, func(ctx context.Context, in *contexts.Compaction) (contexts.Result, error) {
 				a, err := in.Ask(ctx, nil, say("a"))
 				require.NoError(t, err)
 				b, err := in.Ask(ctx, nil, say("b"))

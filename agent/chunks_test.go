@@ -89,7 +89,7 @@ func TestAnUnfinishedReplyIsParsedWithTheTools(t *testing.T) {
 	}}
 	hermes, _, err := parser.Choose(nil, scripted.New(nil).Abilities().Template, true)
 	require.NoError(t, err)
-	c := Config{Policy: scripted.New(continuing("abcdef")), Env: counting{tools: true}, Parser: shouting{hermes}}
+	c := Config{Policy: scripted.New(continuing("abcdef")), Env: counting{tools: true}, Parser: shouting{hermes}, MaxFoldFailures: 1}
 	s := playDeciding(t, c, rollout.Task{ID: "t"}, segmentsOf(2), fails)
 	require.Equal(t, rollout.StopFoldFailed, s.Reason())
 	require.Equal(t, rollout.TokenChunk{Reply: "ABadd", Final: true}, s.Settled.Action)

@@ -54,7 +54,7 @@ func TestRejectedFoldKeepsItsTurns(t *testing.T) {
 	fold := rollout.NewTurn(rollout.NewTokens(1, 2), rollout.Completion{Tokens: []rollout.TokenID{3}})
 	m := keepLast{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: 230}}}
 	m.fail = &contexts.IncompleteError{Turns: []*rollout.Turn{fold}, Reasons: []string{"empty"}}
-	s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1))), Context: m}))
+	s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1))), Context: m, MaxFoldFailures: 1}))
 	require.Equal(t, rollout.StopFoldFailed, s.Reason())
 	last := s.Last()
 	require.Equal(t, rollout.TagFold, last.Tag)

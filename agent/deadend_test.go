@@ -84,7 +84,7 @@ func TestNothingBeginsAtAFoldThatSamplesNothing(t *testing.T) {
 	whole := playTask(t, newAgent(t, Config{Policy: scripted.New(script)}))
 	stuck := func() *Agent {
 		manager := noRoomForNotes{contexts.Base{Trigger: contexts.Turns{Every: 2}}}
-		return newAgent(t, Config{Policy: scripted.New(script), Context: manager, BranchPoints: rollout.EveryDecision{}})
+		return newAgent(t, Config{Policy: scripted.New(script), Context: manager, BranchPoints: rollout.EveryDecision{}, MaxFoldFailures: 1})
 	}
 	t.Run("no branch", func(t *testing.T) {
 		path, err := stuck().Play(t.Context(), Expansion{Task: whole.Task, Branch: "0", Keep: true})

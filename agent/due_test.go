@@ -176,7 +176,7 @@ func TestNotesLeaveRoomForAReply(t *testing.T) {
 		"a question":     {manager: questioning(func(*contexts.Compaction) contexts.Question { return notesQuestion }), upToNotes: 700, sum: 2},
 		"unusable notes": {manager: strict, upToNotes: 700, sum: 1},
 	} {
-		cfg := Config{Policy: scripted.New(endless), Context: c.manager, MaxRolloutTokens: 800, MaxSteps: 3, FinalAnswer: new(false)}
+		cfg := Config{Policy: scripted.New(endless), Context: c.manager, MaxRolloutTokens: 800, MaxSteps: 3, FinalAnswer: new(false), MaxFoldFailures: 1}
 		s := playTask(t, newAgent(t, cfg))
 		turns := slices.Collect(s.Turns())
 		require.Equal(t, c.upToNotes, len(turns[0].Sampled())+len(turns[1].Sampled()), name)

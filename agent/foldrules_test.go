@@ -137,7 +137,7 @@ func TestAnUntrainedQuestionHasTheRoomOfItsOwnSequence(t *testing.T) {
 }
 
 func TestAFailedFoldNamesTheMessagesThatItWasFor(t *testing.T) {
-	s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+	s := playOnce(t, Config{MaxFoldFailures: 1}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
 		_, err := c.AskOne(ctx, say("a"))
 		require.NoError(t, err)
 		return contexts.Result{}, &contexts.IncompleteError{}

@@ -146,7 +146,7 @@ func TestARolloutThatEndsInsideItsReasoningHasNoAnswer(t *testing.T) {
 			return contexts.Result{Messages: c.Messages, OpenIDs: slices.Repeat(c.OpenIDs, 100)}, nil
 		},
 	} {
-		c := Config{Policy: scripted.NewWindow(undistracted("<think>It is 42, or not</think>7"), 200), Env: counting{}}
+		c := Config{Policy: scripted.NewWindow(undistracted("<think>It is 42, or not</think>7"), 200), Env: counting{}, MaxFoldFailures: 1}
 		s := playDeciding(t, c, rollout.Task{}, segmentsOf(9), deciding{decide: decide})
 		require.Equal(t, want, s.Reason())
 		require.True(t, s.Truncated)

@@ -210,8 +210,8 @@ func TestTheLimitsOfSegments(t *testing.T) {
 	}{
 		"each chunk is a step":      {Config{Context: segmentsOf(600), MaxSteps: 2, Env: counting{}}, []int{600, 600}},
 		"a written limit of chunks": {Config{Context: segmentsOf(600), MaxSteps: 2, MaxTokens: 100, Env: counting{}}, []int{100, 100}},
-		"with tools":                {Config{Context: segmentsOf(600), MaxSteps: 2}, []int{600, 600}},
-		"at least the usual limit":  {Config{Context: segmentsOf(300), MaxSteps: 1}, []int{300, 212}},
+		"with tools":                {Config{Context: segmentsOf(600), MaxSteps: 2}, []int{600, 600, 600, 200}},
+		"one step is a whole reply": {Config{Context: segmentsOf(900), MaxSteps: 1}, []int{900, 900, 200}},
 		"a written limit":           {Config{Context: segmentsOf(600), MaxTokens: 700}, []int{600, 100}},
 		"a named parser":            {Config{Context: segmentsOf(600), MaxTokens: 700, Env: counting{}, Parser: parser.Text()}, []int{600, 100}},
 		"without steps":             {Config{Context: contexts.WithoutStep(segmentsOf(600)), MaxTokens: 700, Env: counting{}}, []int{600, 100}},

@@ -248,10 +248,10 @@ func TestTheDefaultLimitOfAReplyInSegments(t *testing.T) {
 		manager contexts.Manager
 		want    int
 	}{
-		"continued": {counting{tools: true}, contexts.AppendOnly{Continuation: true}, DefaultMaxSteps * DefaultMaxTokens},
+		"continued": {counting{tools: true}, contexts.AppendOnly{Continuation: true}, DefaultMaxSteps * usualReplyTokens},
 		"in a game": {game{}, segmentsOf(100), DefaultMaxSteps * 100},
 	} {
-		assert.Equal(t, c.want, newAgent(t, Config{Policy: scripted.New(nil), Env: c.env, Context: c.manager}).MaxReplyTokens(), name)
+		assert.Equal(t, c.want, newAgent(t, Config{Policy: scripted.NewWindow(nil, 8192), Env: c.env, Context: c.manager}).MaxReplyTokens(), name)
 	}
 }
 

@@ -88,7 +88,7 @@ func (st *step) repeatsAtOnce(m *compactor, failuresBefore int) bool {
 // called again, it gets the same call once more. The result is errOnlyAsked, or contexts.ErrDeclined without turns.
 func (st *step) discardNotes(m *compactor, bad *contexts.IncompleteError) error {
 	if len(bad.Turns) == 0 {
-		st.endChain()
+		st.abandonChain(bad)
 		return contexts.ErrDeclined
 	}
 	s := st.state
@@ -103,9 +103,18 @@ func (st *step) discardNotes(m *compactor, bad *contexts.IncompleteError) error 
 	*s = foldnotes.WithDiscarded(s)
 	st.setFoldFailures(m, st.foldFailuresOf(m)+1)
 	if st.givesUpFold(m) {
-		st.endChain()
+		st.abandonChain(bad)
 	}
 	return errOnlyAsked
+}
+
+// abandonChain lets the next reply follow, although a manager may wait for another call. If a limit is the cause, the
+// rollout counts as truncated, because the model then answers without the rest of what the manager reads.
+func (st *step) abandonChain(bad *contexts.IncompleteError) {
+	if chainOf(st.state).isOpen() && bad.Truncated {
+		st.state.Truncated = true
+	}
+	st.endChain()
 }
 
 // penaltyOfNotes returns the penalty for unusable notes after which the rollout goes on. last is their last turn. Without

@@ -59,15 +59,19 @@ func TestARolloutGoesOnAfterUnusableNotes(t *testing.T) {
 		verdicts, want string
 		spent, fails   bool
 	}{
-		"by default it ends":            {verdicts: "-", want: "task -", fails: true},
-		"failures cost no step":         {most: 3, verdicts: "--", want: "task - task - task task task task"},
-		"the limit counts in a row":     {most: 2, verdicts: "-+-", want: "task - task + task - task task"},
-		"the limit ends it":             {most: 2, verdicts: "--", want: "task - task -", fails: true},
-		"a chain repeats the call":      {most: 3, verdicts: ">--+", want: "task > - - + task task task task"},
-		"a chain cannot loop":           {most: 3, verdicts: ">----", want: "task > - - -", fails: true},
-		"a chain counts in a row":       {most: 2, verdicts: "=-=-+", want: "task = - = - + task task task task"},
-		"the policy has not been asked": {most: 3, verdicts: "!", want: "task", fails: true},
-		"a counter is spent":            {most: 3, verdicts: "-", spent: true, want: "task -", fails: true},
+		"a limit of 1 ends it":                 {most: 1, verdicts: "-", want: "task -", fails: true},
+		"by default it goes on":                {verdicts: "----", want: "task - task - task - task - task task"},
+		"by default a chain is given up":       {verdicts: ">--------", want: "task > - - - - - - - - task task task task"},
+		"by default also without notes":        {verdicts: "!", want: "task task task task task task"},
+		"by default also with a spent counter": {verdicts: "-", spent: true, want: "task - task task task task task"},
+		"failures cost no step":                {most: 3, verdicts: "--", want: "task - task - task task task task"},
+		"the limit counts in a row":            {most: 2, verdicts: "-+-", want: "task - task + task - task task"},
+		"the limit ends it":                    {most: 2, verdicts: "--", want: "task - task -", fails: true},
+		"a chain repeats the call":             {most: 3, verdicts: ">--+", want: "task > - - + task task task task"},
+		"a chain cannot loop":                  {most: 3, verdicts: ">----", want: "task > - - -", fails: true},
+		"a chain counts in a row":              {most: 2, verdicts: "=-=-+", want: "task = - = - + task task task task"},
+		"the policy has not been asked":        {most: 3, verdicts: "!", want: "task", fails: true},
+		"a counter is spent":                   {most: 3, verdicts: "-", spent: true, want: "task -", fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newFallible(c.verdicts)
@@ -122,8 +126,24 @@ func TestUnusableNotesEndARolloutWithoutRoom(t *testing.T) {
 		"window":            {window: secondPrompt + 2},
 		"training sequence": {window: scripted.DefaultWindow, response: secondPrompt - first.PrefixLen + 2},
 	} {
-		s := playAdding(t, Config{MaxFoldFailures: 9, MaxResponseTokens: c.response}, newFallible("-"), c.window)
-		require.Equal(t, []string{"task", "-"}, story(s), name)
-		require.Equal(t, rollout.StopFoldFailed, s.Reason(), name)
+		for _, most := range []int{0, 9} {
+			s := playAdding(t, Config{MaxFoldFailures: most, MaxResponseTokens: c.response}, newFallible("-"), c.window)
+			require.Equal(t, []string{"task", "-"}, story(s), name)
+			require.Equal(t, rollout.StopFoldFailed, s.Reason(), name)
+		}
 	}
+}
+
+func TestUnusableNotesArePenalisedAndNeverOutweighASuccess(t *testing.T) {
+	penalties := func(c Config) (all []float64) {
+		s := playAdding(t, c, newFallible("---"), scripted.DefaultWindow)
+		for turn := range s.Turns() {
+			if turn.Tag == rollout.TagFold {
+				all = append(all, turn.Penalty)
+			}
+		}
+		return all
+	}
+	require.Equal(t, []float64{-0.1, -0.05, -0.025}, penalties(Config{MaxSteps: 5}))
+	require.Equal(t, []float64{0, 0, 0}, penalties(Config{MaxSteps: 5, MaxFoldFailures: 9}), "a job's own limit")
 }

@@ -117,7 +117,7 @@ func call(name, arguments string) string {
 // playing returns an agent that gives these replies in order.
 func playing(t testing.TB, c envConfig, m contexts.Manager, steps int, replies ...string) *agent.Agent {
 	t.Helper()
-	a, err := agent.New(agent.Config{Policy: scripted.New(scripted.Say(replies...)), Env: environment(t, c), Context: m, MaxSteps: steps})
+	a, err := agent.New(agent.Config{Policy: scripted.New(scripted.Say(replies...)), Env: environment(t, c), Context: m, MaxSteps: steps, MaxFoldFailures: 1})
 	require.NoError(t, err)
 	return a
 }

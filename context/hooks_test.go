@@ -132,7 +132,7 @@ func TestDefaultsOfAManager(t *testing.T) {
 	s := play(t, a)
 	require.Equal(t, rollout.StopAnswered, s.Reason(), "a final-answer turn")
 	require.Equal(t, 2, s.TurnsTaken())
-	require.Equal(t, agent.DefaultMaxTokens, s.Last().Sampling.MaxTokens)
+	require.Equal(t, scripted.DefaultWindow, s.Last().Sampling.MaxTokens)
 	state, err := contexts.Base{}.Relieve(3)
 	require.NoError(t, err)
 	require.Equal(t, 3, state)

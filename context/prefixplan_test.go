@@ -375,10 +375,10 @@ func TestThePlannedSummaryHasTokensReserved(t *testing.T) {
 func TestUnusablePlannedNotesFailWhereTheyAreNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &pager{pages: 20, unusable: true}
-		s := play(t, r.agent(t, agent.Config{}, prefix(t, early())))
+		s := play(t, r.agent(t, agent.Config{MaxFoldFailures: 1}, prefix(t, early())))
 		plain := early()
 		plain.BackgroundTokens = 0
-		want := play(t, (&pager{pages: 20, unusable: true}).agent(t, agent.Config{}, prefix(t, plain)))
+		want := play(t, (&pager{pages: 20, unusable: true}).agent(t, agent.Config{MaxFoldFailures: 1}, prefix(t, plain)))
 		require.Equal(t, rollout.StopFoldFailed, s.Reason())
 		require.Equal(t, want.Len(), s.Len())
 		require.Equal(t, 1, r.summaries)

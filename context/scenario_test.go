@@ -118,7 +118,8 @@ func playScenario(t *testing.T, file, text string) played {
 	}
 	pol := scripted.NewWindow(p.script(), p.Window)
 	a, err := agent.New(agent.Config{
-		Policy: pol, Env: environment(t, p.Env), Context: p.manager, MaxSteps: p.Steps, MaxTokens: p.MaxReply, FinalAnswer: final,
+		MaxFoldFailures: 1, // a scenario ends with its unusable notes
+		Policy:          pol, Env: environment(t, p.Env), Context: p.manager, MaxSteps: p.Steps, MaxTokens: p.MaxReply, FinalAnswer: final,
 	})
 	require.NoError(t, err)
 	p.end = play(t, a)

@@ -86,6 +86,7 @@ func (w *walk) agent(t testing.TB, c agent.Config, managers ...contexts.Manager)
 	}
 	c.Env = environment(t, envConfig{Want: "42", Task: w.task, Pages: w.pages, ResultBytes: 1 << 20})
 	c.MaxSteps = cmp.Or(c.MaxSteps, 1000)
+	c.MaxFoldFailures = cmp.Or(c.MaxFoldFailures, 1) // unusable notes must not pass unseen
 	c.Context = combine(t, managers...)
 	a, err := agent.New(c)
 	require.NoError(t, err)

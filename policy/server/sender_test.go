@@ -3,6 +3,7 @@ package server
 import (
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	"focus/policy/scripted"
 )
 
 func TestSenderAbortsARequestThatRunsOutOfTime(t *testing.T) {
@@ -43,4 +45,22 @@ func TestSenderGivesLongAndSlowRepliesMoreTime(t *testing.T) {
 	sd.noteReplyTime(time.Second)
 	assert.Equal(t, 2*time.Hour, sd.timeLimit(&dialect.Request{Max: 1}))
 	assert.Zero(t, new(sender).timeLimit(&dialect.Request{Max: 1}))
+}
+
+func TestAnOpenEndedReplyIsSampledInPartsWithTheTimeOfAShortOne(t *testing.T) {
+	text := strings.Repeat("0123456789", 1000)
+	s := newServer(t, answerOK)
+	p := probed(t, s)
+	p.served.common.Load().Window = 0
+	before := len(s.requests())
+	s.complete = func(w http.ResponseWriter, a *asked) { writeJSON(w, stoppingAnswer(a, text)) }
+	sp := sampling(9000)
+	sp.OpenEnded = true
+	got, err := p.Generate(t.Context(), prompt(1), sp)
+	require.NoError(t, err)
+	assert.Equal(t, scripted.Encode(text[:9000]), got.Tokens)
+	assert.Len(t, s.requests()[before:], 3)
+
+	sd := &sender{generateTimeout: time.Minute}
+	assert.Equal(t, time.Minute, sd.timeLimit(&dialect.Request{Max: 32 * timeoutIDs, Sampling: sp}))
 }
