@@ -41,8 +41,8 @@ func TestTerminalAndTestsCanBeWrapped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if steps := e.Abilities().MaxSteps; steps != 50 {
-		t.Errorf("the wrapper has %d steps by default, want 50", steps)
+	if e.Abilities().Terminal == nil {
+		t.Error("the wrapper has lost the ability Terminal")
 	}
 
 	r := cmd.Builtin()

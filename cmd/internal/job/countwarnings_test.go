@@ -78,7 +78,7 @@ func TestWhichLossesGetAWarning(t *testing.T) {
 		"a job of 0.7.0 still runs":     {set: []string{"warnings.limit-reached=error"}, now: counted(240, 0, 0, 120), at: stageComplete},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, shown := warningRun(t, append([]string{"agent.max_steps=16"}, c.set...)...)
+			r, shown := warningRun(t, append([]string{"agent.max_steps=500"}, c.set...)...)
 			r.warnOfCounts(c.now, c.at)
 			requireStarts(t, *shown, c.want...)
 		})

@@ -38,7 +38,7 @@ func checkDigests(t *testing.T, file string, wrap func(Estimator) Estimator) {
 	var got bytes.Buffer
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		for _, credit := range []string{"td", "shape"} {
-			h, _ := listen(t, all[name], wrap(estimators()[credit]), clumsy, "agent.final_answer=false")
+			h, _ := listen(t, all[name], wrap(estimators()[credit]), clumsy, "agent.final_answer=false", "agent.max_tokens=512")
 			fmt.Fprintln(&got, name, credit, h.digest)
 		}
 	}

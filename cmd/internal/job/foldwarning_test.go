@@ -66,7 +66,7 @@ func TestAFewBadFoldsGiveNoWarning(t *testing.T) {
 		p.Finished = 10
 		p.Stops = map[rollout.StopReason]int{rollout.StopFoldFailed: c.ended}
 		p.Notes = tally.Notes{Count: 100, Faults: map[foldcheck.Fault]int{foldcheck.Empty: c.bad}}
-		l := Sources{{Plan: &Plan{}}}.badFoldLoss(p)
+		l := Sources{{Plan: &Plan{Config: Config{Agent: Agent{MaxFoldFailures: 1}}}}}.badFoldLoss(p)
 		require.Equal(t, c.advice != "", l.matters(), name)
 		require.Contains(t, l.Text, c.advice, name)
 	}

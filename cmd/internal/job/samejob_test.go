@@ -30,7 +30,7 @@ func TestAnotherRewardCanChangeTheLimitOfAReply(t *testing.T) {
 		return p.changesSince(run.JSON, p.Sources(), afterReplies.MatchString)
 	}
 	t.Run("another default", func(t *testing.T) {
-		require.Equal(t, []string{"agent.max_tokens was 2000 and is now 512"}, changes(t, "long", "short"))
+		require.Equal(t, []string{"agent.max_tokens was 2000 and is now not set"}, changes(t, "long", "short"))
 	})
 	t.Run("the same default", func(t *testing.T) {
 		require.Empty(t, changes(t, "brief", "short"))

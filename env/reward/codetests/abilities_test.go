@@ -13,7 +13,7 @@ import (
 
 func TestAbilities(t *testing.T) {
 	r := withAbilities(reward.Reward{})
-	assert.Equal(t, 4096, r.MaxTokens)
+	assert.Zero(t, r.MaxTokens, "code may use all the room in its context")
 	assert.True(t, r.CodeTasks)
 	assert.True(t, r.NoMistakeTurn)
 }

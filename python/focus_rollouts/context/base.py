@@ -19,7 +19,7 @@ class ContextError(ValueError):
 
 
 class IncompleteCompactionError(ValueError):
-    """Says that the policy has written no usable notes. The rollout ends as `fold_failed`, and is scored.
+    """Says that the policy has written no usable notes. The rollout goes on unfolded, or ends as `fold_failed` if it has no room.
 
     `Compaction.ask` raises it if a limit leaves no room for a reply. `compact` can catch it, or raise it itself.
     Its text is `args` or `reasons`. focus stores each reply, whether it is in `turns` or not.

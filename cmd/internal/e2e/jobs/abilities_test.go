@@ -230,12 +230,12 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 	const row = `{"prompt": "Make the file a.", "test": "test -e a", "solution": "touch a"}`
 	keys := fmt.Sprintf("tasks: %q, env: shell, sandbox: {dir: %q}, search: {kind: group, size: 1}", rowsFile(t, row), t.TempDir())
 
-	t.Run("limits", func(t *testing.T) {
+	t.Run("no limits of its own", func(t *testing.T) {
 		r := withWrappers()
 		seen := seePlayerConfig(r)
 		_, _, err := openJob(t, r, "Done.", keys+", player: seeing")
 		require.NoError(t, err)
-		require.Equal(t, []int{50, 4096}, []int{seen.MaxSteps, seen.MaxTokens})
+		require.Equal(t, []int{0, 0}, []int{seen.MaxSteps, seen.MaxTokens})
 	})
 	t.Run("fenced commands", func(t *testing.T) {
 		live, notices, err := openJob(t, withWrappers(), "Done.", keys+", context: {kind: segments, tokens: 8}, parser: token_chunk")
@@ -281,7 +281,7 @@ func TestAWrapperOfTestsLosesNothing(t *testing.T) {
 	seen := seePlayerConfig(r)
 	_, _, err := openJob(t, r, "Done.", keys+", player: seeing")
 	require.NoError(t, err)
-	require.Equal(t, 4096, seen.MaxTokens)
+	require.Zero(t, seen.MaxTokens)
 	code, printed := runWith(t, r, "tasks", "--check", jobFile(t, "{policy: tinylm, "+keys+"}"))
 	require.NotEqual(t, cmd.ExitDone, code)
 	require.Contains(t, printed, "no reference solution of the row passes its tests")

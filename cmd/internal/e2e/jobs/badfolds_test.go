@@ -107,7 +107,7 @@ func TestBadFoldsAreNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			file := buyerJob(t, c.manager, c.replies...)
 			writeManager(t, file, c.statements)
-			sum := ran(t, file, "--out", newDir(t))
+			sum := ran(t, file, "--out", newDir(t), "--set", "agent.max_fold_failures=1")
 			assert.Equal(t, 2*c.notes, sum.Notes.Count)
 			assert.Equal(t, 2*c.refused, sum.Visible[tally.CallInFold])
 			assert.Zero(t, sum.EmptyReplies)
@@ -128,13 +128,13 @@ func TestAJobGoesOnAfterUnusableNotes(t *testing.T) {
 	for _, manager := range []string{foldsOnce + "}", foldsOnce + ", in_place: true}", "{path: notes.py, trigger: turns}"} {
 		file := buyerJob(t, manager, " ")
 		writeManager(t, file, raises)
-		sum := ran(t, file, "--out", newDir(t), "--set", "agent.max_fold_failures=2")
+		sum := ran(t, file, "--out", newDir(t))
 		assert.Equal(t, 2, sum.Solved, manager)
 		assert.Equal(t, 2, sum.Notes.Discarded, manager)
 		assert.Zero(t, sum.Folds.Count, manager)
 		assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "(empty 2). After 2 of these folds the rollout went on unfolded")
 	}
-	sum := ran(t, buyerJob(t, foldsOnce+"}", " "), "--out", newDir(t))
+	sum := ran(t, buyerJob(t, foldsOnce+"}", " "), "--out", newDir(t), "--set", "agent.max_fold_failures=1")
 	assert.Zero(t, sum.Solved)
 	assert.Contains(t, warningOf(sum.Notices, notice.FoldBad), "2 of 2 rollouts ended as fold_failed. If the model was not trained")
 }

@@ -67,7 +67,7 @@ func TestNoTaskRestsWithACritic(t *testing.T) {
 func TestTheLimitThatEndsMostRolloutsIsNamed(t *testing.T) {
 	const unpaid, paid = `"On.", 0.0, False`, `"On.", 1.0, False`
 	for name, c := range map[string]struct{ step, keys, want string }{
-		"the default steps":      {paid, "", `^2 of 2 rollouts ended at the limit max_steps \(now 16\). Raise agent.max_steps$`},
+		"the default steps":      {paid, "", `^2 of 2 rollouts ended at the limit max_steps \(now 500\). That is the safety limit`},
 		"too few steps":          {unpaid, "agent: {max_steps: 3}", `now 3`},
 		"a forced answer":        {`"On.", 0.0, self.n == 4`, "agent: {max_steps: 3, final_answer: true}", `now 3`},
 		"folds take steps":       {paid, "agent: {max_steps: 4}\ncontext: {kind: summarize, trigger: turns}", "Folds use steps too"},

@@ -19,7 +19,7 @@ func TestResumeAcceptsTheSameJobInOtherWords(t *testing.T) {
 		{"env: env.py", "env: {kind: python, path: env.py}", ""},
 		{"reward: number", "reward: [{kind: number, tolerance: 0}]\nenv: reply", ""},
 		{"env: calculator", "env: calculator\nsearch: {kind: group, size: 8}\ncredit: rloo\nparser: auto\ncontext: append_only\nname: run", ""},
-		{"env: calculator", "env: calculator\nagent: {max_steps: 16, max_tokens: 512}\nsampling: {temperature: 1.0}\ntasks: {epochs: 1}", ""},
+		{"env: calculator", "env: calculator\nagent: {max_steps: 500}\nsampling: {temperature: 1.0}\ntasks: {epochs: 1}", ""},
 		{"env: env.py", "env: {path: other.py}", `env.path was "env.py" and is now "other.py"`},
 		{"env: env.py", "env: {path: env.py}\nsampling: {temperature: 0}", "job: sampling.temperature was not set and is now 0."},
 		{"env: calculator", "env: calculator\ntasks: {system: none}", "tasks.system"},

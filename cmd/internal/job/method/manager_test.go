@@ -186,7 +186,7 @@ func TestAManagerAtItsLimits(t *testing.T) {
 		assert.Equal(t, "1", b.noted(t), source)
 	}
 	for limit, cut := range map[int]bool{2: true, 99: false} {
-		s := reading{}.play(t, b.load(t, fmt.Sprintf("\nasync def compact(c):\n    await c.ask([user('?')], %d)\n    raise IncompleteCompactionError('no tags')", limit)))
+		s := reading{Config: agent.Config{MaxFoldFailures: 1}}.play(t, b.load(t, fmt.Sprintf("\nasync def compact(c):\n    await c.ask([user('?')], %d)\n    raise IncompleteCompactionError('no tags')", limit)))
 		assert.Equal(t, rollout.StopFoldFailed, s.Reason())
 		assert.Equal(t, cut, s.Truncated)
 		assert.Contains(t, s.Last().Issue, "no tags")
