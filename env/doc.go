@@ -46,7 +46,8 @@
 //     always has the same text.
 //  8. A call that panics or takes too long does not change the state. If its
 //     handler does not stop and may still write to a workspace, the rollout ends
-//     with [rollout.StopTimeLimit] and a score.
+//     with [rollout.StopTimeLimit] and a score. So it does at the safety limit of a
+//     call without a chosen limit, unless calls of other tasks hang too.
 //  9. An environment says how its rollouts can branch ([Branching]). Branches do
 //     not see each other's changes.
 //  10. Every handler has an owner: [ToolEnv.Close] waits for those that did not

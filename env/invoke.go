@@ -33,16 +33,39 @@ type reply[S any] struct {
 // abandoned; only Close waits for it. If the rollout has a workspace, the
 // handler may still write to it, so the rollout ends. Without a workspace, its
 // result is ignored and the rollout goes on.
-func (e *ToolEnv[S]) invoke(ctx context.Context, s *slot[S], c Call[S], limit time.Duration) error {
+func (e *ToolEnv[S]) invoke(ctx context.Context, s *slot[S], c Call[S], timed timelimit.Call) error {
 	s.ran = true
+	limit := timed.Limit
 	if limit == timelimit.Own {
 		return e.record(ctx, s, e.runWatched(ctx, s.tool, c, s.call), limit)
 	}
+	timed.Tool, timed.Input = s.call.Name, s.call.Arguments
+	began := time.Now()
 	var broke, err error
-	s.waited, err = e.gate.Run(ctx, timelimit.Call{Tool: s.call.Name, Input: s.call.Arguments, Limit: limit}, func(callCtx context.Context) {
+	s.waited, err = e.gate.Run(ctx, timed, func(callCtx context.Context) {
 		broke = e.await(ctx, callCtx, s, c, limit)
 	})
-	return cmp.Or(err, broke)
+	if err := cmp.Or(err, broke); err != nil || !timed.Unchosen {
+		return err
+	}
+	return e.compare(ctx, s, blame.Call{Tool: timed.Tool, Input: timed.Input, Began: began, Ended: time.Now()})
+}
+
+// compare enters a call that has only the safety limit into the ledger. It returns an error if the call has reached
+// that limit, and the model may not be the cause.
+func (e *ToolEnv[S]) compare(ctx context.Context, s *slot[S], call blame.Call) error {
+	if s.cause != CauseToolTimeout && !s.late {
+		if s.cause == "" {
+			e.ledger.Worked(call)
+		}
+		return nil
+	}
+	text := fmt.Sprintf("%s has reached the safety limit of %s. If it needs longer, set env.limits.call_time", call.Tool, timelimit.Safety)
+	if err := e.ledger.Hung(ctx, call, errors.New(text)); err != nil {
+		return &ToolError{Tool: call.Tool, Err: err}
+	}
+	s.hung = true
+	return nil
 }
 
 // await runs a handler until it returns or is abandoned.

@@ -57,7 +57,7 @@ func TestAReplyThatBreaksItsHandlerHasNoReward(t *testing.T) {
 			{reply: "refuse", cause: env.CauseRefused},
 		} {
 			e, err := env.NewToolEnv(env.ToolConfig[int]{
-				Name: "game", Limits: env.Limits{EpisodeTime: c.episodeTime},
+				Name: "game", Limits: env.Limits{CallTime: 10 * time.Second, EpisodeTime: c.episodeTime},
 				Open:  func(context.Context, rollout.Task) (int, []rollout.Message, error) { return 0, nil, nil },
 				Score: func(int) float64 { return 1 },
 				Reply: func(ctx context.Context, _ env.Call[int], reply string) (env.Effect[int], error) {

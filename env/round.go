@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"focus/env/internal/timelimit"
 	"focus/internal/fault/secret"
 	"focus/internal/turn/content"
 	"focus/rollout"
@@ -28,6 +29,8 @@ type slot[S any] struct {
 	stuck bool
 	// late says that the result came within the grace. It counts, and the turn is marked.
 	late bool
+	// hung says that the call has reached the safety limit, which ends the rollout.
+	hung bool
 	// waited is the time that the call spent in a queue.
 	waited time.Duration
 }
@@ -146,12 +149,12 @@ func (e *ToolEnv[S]) runBatch(ctx context.Context, ep Episode[S], ws rollout.Wor
 
 // callTime is the time limit of a call: that of its tool, or what is left of the
 // episode's time if that is less.
-func (e *ToolEnv[S]) callTime(ep Episode[S], t *Tool[S]) time.Duration {
-	d := orDefault(t.Timeout, e.cfg.Limits.CallTime)
+func (e *ToolEnv[S]) callTime(ep Episode[S], t *Tool[S]) timelimit.Call {
+	own := orDefault(t.Timeout, e.cfg.Limits.CallTime)
 	if all := e.cfg.Limits.EpisodeTime; all > 0 {
-		d = min(d, all-ep.ToolTime)
+		return timelimit.Call{Limit: min(orDefault(own, all), all-ep.ToolTime)}
 	}
-	return d
+	return timelimit.Call{Limit: orDefault(own, timelimit.Safety), Unchosen: own == 0}
 }
 
 // settle adds the result of a call to the episode and the transition.
@@ -188,6 +191,9 @@ func (e *ToolEnv[S]) settle(ep *Episode[S], tr *rollout.Transition, s *slot[S]) 
 	switch {
 	case s.stuck:
 		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: CauseToolStuck, Detail: s.text}
+		e.end(*ep, tr, rollout.StopTimeLimit)
+	case s.hung && !tr.Done:
+		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: CauseSafetyLimit, Detail: firstNonEmpty(s.detail, s.text)}
 		e.end(*ep, tr, rollout.StopTimeLimit)
 	case s.effect.Done && !tr.Done:
 		tr.Done, tr.Stop = true, s.effect.Stop

@@ -53,6 +53,7 @@ func TestTimeoutIsAnObservation(t *testing.T) {
 func TestTimeoutOfATool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newLedger(t, func(c *env.ToolConfig[ledger]) {
+			c.Limits.CallTime = time.Second
 			for i := range c.Tools {
 				if c.Tools[i].Schema.Name == "wait" {
 					c.Tools[i].Timeout = time.Minute
@@ -79,6 +80,7 @@ func TestStuckHandlers(t *testing.T) {
 				hold := stubborn{make(chan struct{})}
 				e := newLedger(t, func(c *env.ToolConfig[ledger]) {
 					c.Tools, c.Workspaces = ledgerTools(hold), tc.workspaces
+					c.Limits.CallTime = 10 * time.Second
 				})
 				s := begin(t, e)
 				from := time.Now()
@@ -110,7 +112,7 @@ func TestStuckHandlers(t *testing.T) {
 func TestLateResultCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hold := stubborn{make(chan struct{})}
-		e := newLedger(t, func(c *env.ToolConfig[ledger]) { c.Tools = ledgerTools(hold) })
+		e := newLedger(t, func(c *env.ToolConfig[ledger]) { c.Tools, c.Limits.CallTime = ledgerTools(hold), 10*time.Second })
 		time.AfterFunc(10*time.Second+time.Millisecond, func() { close(hold.release) })
 		_, tr := step(t, e, begin(t, e), calls("hold", `{}`))
 		require.Equal(t, []string{"released"}, observations(tr))

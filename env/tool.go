@@ -155,6 +155,7 @@ const (
 	CauseNoCall        = "no_call"
 	CauseNotRun        = "not_run"
 	CauseTimeLimit     = "time_limit"
+	CauseSafetyLimit   = "safety_limit"
 	CauseBadPicture    = "bad_picture"
 )
 

@@ -13,6 +13,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/internal/config/defaults"
+	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/opening"
 	"focus/rollout"
@@ -23,8 +24,8 @@ type Limits struct {
 	// ResultBytes is the maximum number of bytes of one tool result that the model sees.
 	// Default (0) 16 KiB. Raise it for tools that return whole files.
 	ResultBytes int `yaml:"result_bytes"`
-	// CallTime is the time limit of one tool call, if the tool does not set its own.
-	// Default (0) 10 s.
+	// CallTime is the time limit of one tool call, if the tool does not set its own. The model then reads an error.
+	// Default (0): only a safety limit of 5m, which ends the rollout as truncated.
 	CallTime time.Duration `yaml:"call_time"`
 	// Grace is how long a tool may take to return after its time limit. Default (0) 1 s.
 	Grace time.Duration `yaml:"grace"`
@@ -45,7 +46,6 @@ const defaultResultBytes = 16 << 10
 
 func (l Limits) withDefaults() Limits {
 	l.ResultBytes = orDefault(l.ResultBytes, defaultResultBytes)
-	l.CallTime = orDefault(l.CallTime, 10*time.Second)
 	l.Grace = orDefault(l.Grace, time.Second)
 	return defaults.Fill(l)
 }
@@ -122,6 +122,7 @@ type ToolEnv[S any] struct {
 	// handlers are the running calls, with those that were abandoned.
 	handlers sync.WaitGroup
 	gate     *timelimit.Gate
+	ledger   *blame.Ledger
 
 	warnings notice.Channel
 	changes  changeWatch[S]
@@ -131,11 +132,11 @@ type ToolEnv[S any] struct {
 
 // ShareServer says that the tools of e and other wait in the same queue, as those of one server do. Time in that
 // queue then does not count against the limit of a call. Call it before the first step.
-func (e *ToolEnv[S]) ShareServer(other *ToolEnv[S]) { e.gate = other.gate }
+func (e *ToolEnv[S]) ShareServer(other *ToolEnv[S]) { e.gate, e.ledger = other.gate, other.ledger }
 
 // NewToolEnv checks the configuration and reports every problem at once.
 func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
-	e := &ToolEnv[S]{tools: map[string]*Tool[S]{}, checks: map[string]argumentCheck{}, gate: &timelimit.Gate{}}
+	e := &ToolEnv[S]{tools: map[string]*Tool[S]{}, checks: map[string]argumentCheck{}, gate: &timelimit.Gate{}, ledger: &blame.Ledger{}}
 	e.resets = map[string]*resetWatch{replyHandler: {}}
 	errs := []error{cfg.Limits.Validate()}
 	if cfg.Open == nil && reflect.TypeFor[S]().Size() == 0 {

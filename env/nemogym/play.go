@@ -26,6 +26,9 @@ func (s *session) call(ctx context.Context, name string, arguments json.RawMessa
 	if !ok || e.Status > http.StatusInternalServerError || e.Status == http.StatusTooManyRequests {
 		return remote.Result{Result: string(body)}, err
 	}
+	if e.Status == http.StatusUnauthorized {
+		return remote.Result{}, remote.Disputed(err, e.Body)
+	}
 	if err := s.cfg.ToolFailure(s.url, e.Body, arguments); err != nil {
 		return remote.Result{}, err
 	}

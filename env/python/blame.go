@@ -46,7 +46,7 @@ func (k *code) judge(e *Error, model func() blame.Model) {
 	lists := k.host.job.Outages.With(blame.Outages{Add: k.outages.Add, Remove: k.outages.Remove})
 	switch found := lists.Find(e.Evidence(), m); found.Verdict {
 	case blame.Outage:
-		e.kind = kindOutage
+		e.kind, e.disputed = kindOutage, found.Disputed
 	case blame.Job:
 		e.kind = kindJob
 		e.text = strings.TrimSuffix(e.text, ".") + ". " + found.Lacks.Cure()

@@ -21,7 +21,7 @@ const (
 	// objectPrefix begins a path such as object:score. Such a path names an object of the caller, which is the user's
 	// Python process that has started focus.
 	objectPrefix = "object:"
-	// noLimit is the time limit of an object if the job sets none. It is so long because the user may be in a debugger.
+	// noLimit is the time limit of an object that is no environment, if the job sets none. It is so long because the user may be in a debugger.
 	noLimit = 7 * 24 * time.Hour
 )
 

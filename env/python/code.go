@@ -33,7 +33,9 @@ type code struct {
 	hasNoThreads bool
 	// async says that some of the code is async.
 	async bool
-	gate  timelimit.Gate
+	// unchosen says that the job sets no time limit for this code, so that it has only the safety limits.
+	unchosen bool
+	gate     timelimit.Gate
 	// blocked is the time in which calls held up others without using the CPU.
 	blocked atomic.Int64
 	// broken has the errors that ended a call without a score.
@@ -41,7 +43,10 @@ type code struct {
 }
 
 func (h *Host) code(part, path string, threads int, outages Outages) *code {
-	return &code{host: h.hostOf(part, path), part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads))}
+	return &code{
+		host: h.hostOf(part, path), part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads)),
+		unchosen: h.asked.Limit == 0,
+	}
 }
 
 // loadedTools is the part of an answer to `load` that warns of tool parameters which get plain JSON against their hints.
@@ -83,8 +88,14 @@ func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 	f.Threads = cap(k.threads) > 0
 	together := k.async || f.Threads
 	f.Timed = together && f.Op != "close"
+	var cpu time.Duration
+	if k.unchosen {
+		cpu = k.host.cpuLimit
+	}
+	f.CPU = cpu.Seconds()
 	c, err := f.call(limit, what)
 	if err == nil {
+		c.cpu = cpu
 		c.code = k
 		c.together = together
 	}
@@ -96,6 +107,7 @@ func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 func (k *code) do(ctx context.Context, c *call, timed timelimit.Call, out any) (err error) {
 	if c.together {
 		timed.Limit = c.limit
+		timed.Unchosen = k.unchosen && k.part == "env" // see [session.compare]
 		err = k.together(ctx, c, timed, out)
 	} else {
 		leaveQueue := throttle.Queue(ctx) // each worker runs only one such call at a time

@@ -15,7 +15,8 @@ type Config struct {
 	// Workers is the number of Python processes. Each uses one CPU core, and imports your files. Default: the
 	// number of cores, but at most one for each rollout of the job, and 1 if an import starts CUDA.
 	Workers int `yaml:"workers"`
-	// Limit is the time limit of one call of your code, such as 30s. Default 10s.
+	// Limit is the time limit of one call of your code, such as 30s. After it, the model reads that its tool was too
+	// slow. Default: only safety limits of 5m, and of 1m of CPU time, at which a tool ends its rollout as truncated.
 	Limit time.Duration `yaml:"limit"`
 }
 

@@ -15,7 +15,7 @@
 //     worker answers, or on how many calls run at the same time.
 //  6. No worker outlives focus, and neither does a program that a worker started, unless it
 //     left the process group of the worker.
-//  7. An outage or a missing import is never shown to the model, and never its fault.
+//  7. An outage, a missing import or a missing name in a tool is never shown to the model, and never its fault.
 //  8. Code that is not async runs in the main thread, unless the job asks for threads.
 //  9. A call that ends its worker, or leaves it without memory, is to blame only if it does so again in a
 //     new worker that plays nothing else. Otherwise the worker is replaced, and the error is innocent.
@@ -24,7 +24,7 @@
 //     object and replays its history, and so does each later fork.
 //  11. Each object is released once, unless its worker is killed.
 //  12. With [Host].Caller, a path such as object:score runs in the process that has started focus. That
-//     worker has no time limit and is never killed, and no call is to blame for the end of its connection.
+//     worker is never killed, and no call is to blame for the end of its connection.
 //  13. If [Host].Trainer has a number of `ranks`, each is such a worker for rewards and environments. All
 //     their calls for one group go to the same rank.
 //

@@ -48,6 +48,10 @@ type Error struct {
 	trace string
 	// killed says that the worker had to be killed, so its sessions are lost.
 	killed bool
+	// computed says that the call has used up its CPU time, so it has not waited for anything.
+	computed bool
+	// disputed is that of a [blame.Finding].
+	disputed bool
 	// innocent says that another call ended the worker.
 	innocent bool
 	// evidence is a pointer, because a slice would forbid == on Error.
@@ -116,8 +120,8 @@ type workerError struct {
 func (w workerError) read() *Error {
 	e := &Error{part: "python", kind: kindRaised, exception: w.Type, line: w.Line, trace: w.Trace}
 	switch w.Kind {
-	case "limit":
-		e.kind = kindLimit
+	case "limit", "cpu":
+		e.kind, e.computed = kindLimit, w.Kind == "cpu"
 	case "raised":
 		// Without a type, nothing was raised: the code has returned something that is no result.
 		if w.Type != "" {

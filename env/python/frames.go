@@ -16,7 +16,9 @@ import (
 type frame struct {
 	Op    string  `json:"op"`
 	Limit float64 `json:"limit"`
-	Fn    string  `json:"fn,omitempty"`
+	// CPU is set only if Limit is a safety limit.
+	CPU float64 `json:"cpu,omitempty"`
+	Fn  string  `json:"fn,omitempty"`
 
 	Threads bool `json:"threads,omitempty"`
 	Timed   bool `json:"timed,omitempty"`

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"focus/env/internal/timelimit"
 	"focus/internal/client/child"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -23,8 +24,8 @@ import (
 	"focus/rollout"
 )
 
-// defaultLimit is the time limit of one call.
-const defaultLimit = 10 * time.Second
+// closeTime is how long the end of a job waits for an environment to release what it holds.
+const closeTime = 10 * time.Second
 
 var errClosed = errors.New("the Python workers have ended, because the job has ended")
 
@@ -77,6 +78,8 @@ type Host struct {
 	// grace is how long a call may take to end after its time limit, and a worker after the
 	// end of the job.
 	grace time.Duration
+	// cpuLimit is the CPU time that a call may use if nobody has chosen its time limit.
+	cpuLimit time.Duration
 	// trial is full while a call is repeated in a worker of its own.
 	trial chan struct{}
 	// posted counts the calls of [Host.post] without an answer. Each answer fills progress.
@@ -133,9 +136,9 @@ func New(c Config) *Host {
 	asked := c
 	c.Interpreter = cmp.Or(c.Interpreter, os.Getenv("FOCUS_PYTHON"), "python3")
 	c.Workers = cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
-	c.Limit = cmp.Or(c.Limit, defaultLimit)
+	c.Limit = cmp.Or(c.Limit, timelimit.Safety)
 	h := &Host{
-		cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, tick: c.Limit, trial: make(chan struct{}, 1), progress: make(chan struct{}, 1),
+		cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, cpuLimit: safetyCPU, tick: min(c.Limit, safetyCPU), trial: make(chan struct{}, 1), progress: make(chan struct{}, 1),
 		deadly: map[string]int{}, files: map[string]string{}, asked: asked,
 	}
 	h.job = h
@@ -318,7 +321,7 @@ func (h *Host) end() {
 	for moves := !h.abandoned() && !h.inCaller(); moves && h.posted.Load() > 0; {
 		select {
 		case <-h.progress:
-		case <-time.After(defaultLimit + h.grace):
+		case <-time.After(closeTime + h.grace):
 			moves = false
 		}
 	}
@@ -370,7 +373,7 @@ func (h *Host) close() (running []*process, patience time.Duration) {
 			s.proc.Kill()
 		} else if len(s.sent) > 0 {
 			s.proc.Signal(syscall.SIGTERM) // it interrupts its calls, and closes all objects
-			patience = h.grace + min(h.closeLimit, defaultLimit)
+			patience = h.grace + min(h.closeLimit, closeTime)
 		}
 		fail(&s.sent, errClosed)
 		s.proc.end()

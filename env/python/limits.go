@@ -9,6 +9,10 @@ import (
 // comes too early by its own clock.
 const late = 20 * time.Millisecond
 
+// safetyCPU is the CPU time of a call for which nobody has chosen a limit. It is shorter than the safety limit for
+// waiting, because an endless loop in the model's code holds up all other calls of its worker.
+const safetyCPU = time.Minute
+
 // watch interrupts calls when their time limit is over, and kills the worker if that does
 // not help.
 func (h *Host) watch(s *slot, p *process) {
@@ -33,7 +37,7 @@ func (h *Host) check(s *slot, p *process) time.Duration {
 	}
 	c := s.front()
 	if over := min(time.Since(s.since), time.Since(c.moved)) - c.limit; over < late {
-		return min(late-over, h.tick)
+		return min(late-over, h.tick, checkCPU(s, p, c))
 	}
 	if s.told.Before(s.since) || s.told.Before(c.moved) {
 		s.told = time.Now()
@@ -45,6 +49,19 @@ func (h *Host) check(s *slot, p *process) time.Duration {
 	p.stuck = true
 	p.Kill()
 	return h.tick
+}
+
+// checkCPU lets a worker look at the CPU time of a call that can have used up its own, and returns when to do so
+// again. A worker that does not answer is not killed, because it may wait in a driver that is written in C.
+func checkCPU(s *slot, p *process, c *call) time.Duration {
+	if c.cpu == 0 {
+		return c.limit
+	}
+	if left := c.cpu - time.Since(s.since); left > 0 {
+		return left
+	}
+	p.Signal(syscall.SIGUSR1)
+	return c.cpu / 10
 }
 
 // moveUp starts the clocks again of the calls in other workers that can have waited for a call that

@@ -9,7 +9,6 @@ import (
 
 	"focus/env"
 	"focus/env/internal/toolpicture"
-	"focus/internal/fault/blame"
 	"focus/internal/turn/content"
 	"focus/internal/turn/picture"
 	"focus/rollout"
@@ -34,15 +33,8 @@ type part struct {
 // answer sends a frame that an environment answers with messages.
 func (s *session) answer(ctx context.Context, f frame) (a stepped, err error) {
 	a.Written = make([]message, 0, 1) // most answers have one message, and the decoder would make room for more
-	if err := s.ask(ctx, f, &a); err != nil {
-		return a, err
-	}
-	if a.Broke != nil {
-		// The model reads the error of a tool only if the model can have caused that error.
-		err := s.world.marked(located(s.world.path, a.Broke.read()), func() blame.Model { return s.model(f) })
-		if _, ofModel := broken(err); !ofModel {
-			return stepped{}, err
-		}
+	if err := s.judged(ctx, f, &a); err != nil {
+		return stepped{}, err
 	}
 	a.Messages, a.badPicture, err = readMessages(a.Written, content.Pictures(f.Messages), f.Call)
 	if err != nil {

@@ -99,7 +99,7 @@ func (p *Playing) send(ctx context.Context, f frame, limit time.Duration, out an
 	c.home = p.result.home
 	c.life = p.result.life
 	c.together = true
-	c.limit = p.code.host.cfg.Limit
+	c.limit = cmp.Or(p.code.host.asked.Limit, closeTime)
 	c.patience = importLimit
 	if f.Op == "cancel" {
 		return p.code.host.queue(c)

@@ -26,6 +26,8 @@ type call struct {
 	// body is the frame without its id: a JSON object with at least one key.
 	body  []byte
 	limit time.Duration
+	// cpu is the CPU time that the call may use, or 0 if only limit counts.
+	cpu time.Duration
 	// patience is how much longer than limit the call may take until the worker is killed.
 	patience time.Duration
 	// what names the call in errors.
@@ -44,6 +46,8 @@ type call struct {
 	model func() blame.Model
 	// began is when the worker began the call, and moved when a call ahead of it ended in another worker.
 	began, moved time.Time
+	// ended is when its answer came.
+	ended time.Time
 	// stopped says that the time of a call that runs together with others is over.
 	stopped bool
 	// blocked is how long the call kept its worker without using the CPU. It comes with the answer.
@@ -162,7 +166,7 @@ func (s *slot) take(id uint64) *call {
 	s.sent = slices.Delete(s.sent, i, i+1)
 	now := time.Now()
 	s.pace += (now.Sub(s.since) - s.pace) / paceCalls
-	s.since = now
+	s.since, c.ended = now, now
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"focus/env"
 	"focus/env/internal/timelimit"
@@ -48,6 +49,9 @@ type session struct {
 	blamed *int
 	// outcomeMetrics are the numbers beside the last result of [session.outcome].
 	outcomeMetrics rollout.Metrics
+
+	// timing describes its last step for the ledger.
+	timing blame.Call
 
 	// lateReaders are the late readers that were known when it was opened, or its original if it is a copy.
 	lateReaders []*scorer
@@ -99,7 +103,16 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 	if c.together {
 		timed.Input = []byte(input)
 	}
-	if err := w.do(ctx, c, timed, out); err != nil {
+	sent := time.Now()
+	err = w.do(ctx, c, timed, out)
+	if f.Op == "step" {
+		s.timing = blame.Call{Tool: timed.Tool, Began: sent, Ended: time.Now()}
+		// A call that runs alone has waited behind the other calls of its worker.
+		if !c.together && ctx.Err() == nil && !c.ended.IsZero() {
+			s.timing.Began, s.timing.Ended = c.began, c.ended
+		}
+	}
+	if err != nil {
 		return err
 	}
 	s.life.CompareAndSwap(0, int64(c.life))

@@ -16,6 +16,7 @@ import (
 	"focus/env"
 	"focus/env/internal/timelimit"
 	"focus/internal/config/defaults"
+	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replay"
 	"focus/rollout"
@@ -44,6 +45,8 @@ type World struct {
 	fn   string
 	// limit is the time limit of one call.
 	limit time.Duration
+	// ledger compares the steps of all sessions.
+	ledger blame.Ledger
 	// replayRule has the key ignore.
 	replayRule replay.Rule
 	// rules check the actions and limit the results, as in every environment with tools. It is
@@ -155,6 +158,10 @@ func (w *World) probe(ctx context.Context) (err error) {
 		return fmt.Errorf("ignore: %w", err)
 	}
 	w.fn, w.limit = w.host.name("env"), w.host.limit(w.cfg.Limits.CallTime)
+	w.unchosen = w.unchosen && w.cfg.Limits.CallTime == 0
+	if w.unchosen {
+		w.limit = w.host.job.cfg.Limit // an object has the safety limit of a file
+	}
 	f := frame{Fn: w.fn, Kind: "environment", Name: w.cfg.Name, Convention: w.cfg.Convention, Args: w.cfg.Args, Seed: w.seed}
 	f.Watch = !w.Whole && w.cfg.Branching == ""
 	f.Watch = f.Watch && !w.host.inCaller() // the hooks of the watch would stay in the user's process
@@ -220,6 +227,9 @@ func (w *World) tool(schema rollout.ToolSchema) env.Tool[*session] {
 		if ok && e.kind == kindRaised {
 			return c.State.broke(ctx, e), nil // get_reward raised: the worker shows a tool's own exception to the model
 		}
+		if ok && e.kind == kindLimit && w.unchosen {
+			return c.State.truncate(schema.Name, e), nil
+		}
 		// The tool has ignored its time limit, as with 9**9**9**9. That is the model's mistake, so the rewards of
 		// the job score the rollout. Only the environment cannot, because its object is gone.
 		if ok && e.killed {
@@ -281,7 +291,7 @@ func (w *World) noteRewards(a stepped) {
 		w.paidAtEnd.Store(true)
 	}
 	if w.paidByStep.Load() && w.paidAtEnd.Load() {
-		w.warn(notice.RewardsAdded, "added", "both step and get_reward of %s give rewards, and they are added. If that is right, write `add_get_reward = True` in the class. To count only those of step, write False", w.loaded.Name)
+		w.warn(notice.RewardsAdded, "added", "both step and get_reward of %s give rewards, so one may count twice. To add both, write `add_get_reward = True` in the class. To count only those of step, write False", w.loaded.Name)
 	}
 }
 

@@ -12,7 +12,7 @@
 //  4. Every error says who caused it (docs/guides/operation.md). The job waits for a server that is gone.
 //  5. A failure of the server or the connection is an [Error], never a reward.
 //  6. A call that reaches its time limit is a mistake of the model if the server answers a ping.
-//     Otherwise it is a failure of the server.
+//     Otherwise it is a failure of the server. So it is at the safety limit, if calls of other tasks hang too.
 //  7. A reward that is not a finite number is no reward.
 //
 // A protocol returns a [Session] of functions:

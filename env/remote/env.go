@@ -15,6 +15,7 @@ import (
 	"focus/env"
 	"focus/env/internal/timelimit"
 	"focus/internal/config/defaults"
+	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replay"
 	"focus/internal/turn/content"
@@ -52,6 +53,8 @@ type Env struct {
 	lists lists
 	// requests limits the time of everything but tool calls.
 	requests timelimit.Gate
+	// ledger decides who has caused a status such as 500 behind a tool.
+	ledger blame.Ledger
 	// sessions is the number of open sessions.
 	sessions atomic.Int64
 	capacity capacity
@@ -197,7 +200,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err != nil {
 		return s, nil, err
 	}
-	ctx = context.WithValue(ctx, stepKey{}, stepOf{e, a})
+	ctx = context.WithValue(ctx, stepKey{}, stepOf{env: e, action: a})
 	next, tr, err := step(h.tools, ctx, s, a)
 	if err != nil {
 		return s, nil, h.lost(ctx, err)

@@ -179,7 +179,7 @@ func TestCallOverItsTimeLimit(t *testing.T) {
 						},
 						Close: func() error { return nil },
 					}, nil
-				}}, remote.Config{})
+				}}, remote.Config{Limits: env.Limits{CallTime: 10 * time.Second}})
 				start, err := e.Reset(t.Context(), rollout.Task{})
 				require.NoError(t, err)
 				defer start.Session.Close()

@@ -22,6 +22,8 @@ type stepKey struct{}
 type stepOf struct {
 	env    *Env
 	action rollout.Action
+	// shown gets the error that the model reads for the running call. It is nil outside a call.
+	shown *string
 }
 
 // Shown returns the text of a server's error as the model may read it, without secrets. The first
@@ -31,6 +33,9 @@ func Shown(ctx context.Context, text string) string {
 	text = secret.Of(ctx).Hide(text)
 	if s, ok := ctx.Value(stepKey{}).(stepOf); ok {
 		s.env.warnOfError(kindOf(text, s.action), service.Excerpt([]byte(text)))
+		if s.shown != nil {
+			*s.shown = text
+		}
 	}
 	return text
 }

@@ -14,7 +14,7 @@ func TestEachKindOfErrorIsAWarning(t *testing.T) {
 	e := New(Protocol{}, Config{})
 	show := func(city, text string) {
 		a := rollout.Calls{Calls: []rollout.ToolCall{{Arguments: []byte(`{"name":"` + city + `"}`)}}}
-		Shown(context.WithValue(t.Context(), stepKey{}, stepOf{e, a}), text)
+		Shown(context.WithValue(t.Context(), stepKey{}, stepOf{env: e, action: a}), text)
 	}
 	show("Oz", "Oz is no city (try 1)")
 	show("El Dorado", "El Dorado is no city (try 2)")

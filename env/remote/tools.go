@@ -23,14 +23,16 @@ func newTools(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*tools,
 		final := slices.Contains(p.Final, schema.Name)
 		all[i] = env.WriteTool(schema, func(ctx context.Context, c env.Call[struct{}], arguments json.RawMessage) (Result, error) {
 			h := c.Workspace.(*held)
-			r, err := h.Call(ctx, schema.Name, arguments)
+			r, err := h.judged(ctx, schema.Name, arguments, func(ctx context.Context) (Result, error) {
+				return h.Call(ctx, schema.Name, arguments)
+			})
 			if ctx.Err() != nil {
 				h.late.Store(true)
 			}
 			if final && !r.Done {
 				r.Done, r.Stop = true, rollout.StopAnswered
 			}
-			return r, stepError(ctx, err)
+			return r, err
 		})
 		all[i].Final = final
 	}
@@ -44,8 +46,7 @@ func newTools(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*tools,
 			if s.Reply == nil {
 				return Result{Done: true, Stop: rollout.StopAnswered}, nil
 			}
-			r, err := s.Reply(ctx, reply)
-			return r, stepError(ctx, err)
+			return s.judged(ctx, "", []byte(reply), func(ctx context.Context) (Result, error) { return s.Reply(ctx, reply) })
 		},
 	})
 }

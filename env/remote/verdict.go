@@ -30,17 +30,20 @@ func (c Config) reported(server, text string, action []byte) error {
 	if err := blame.CheckPatterns(c.Outage, c.NotOutage); err != nil {
 		return err
 	}
-	// Pass the action only as what the model has said, and not as arguments, because an error's text does not show
-	// whose code has chosen an address.
-	v := blame.Outages{AddText: c.Outage, RemoveText: c.NotOutage}.OfText(text, blame.Model{Said: string(action)})
+	m := blame.Model{Said: string(action), Arguments: [][]byte{action}}
+	found := blame.Outages{AddText: c.Outage, RemoveText: c.NotOutage}.FindInText(text, m)
 	why := Broken
-	switch v {
+	switch found.Verdict {
 	case blame.Policy:
 		return nil
 	case blame.Outage:
 		why = Outage
 	}
-	return &Error{why, server, blame.Mark(v, fmt.Errorf("it reports %s; if the model can cause this error, match it with env.not_outage", service.Excerpt([]byte(text))))}
+	err := fmt.Errorf("it reports %s; if the model can cause this error, match it with env.not_outage", service.Excerpt([]byte(text)))
+	if found.Disputed {
+		err = disputed{err, text}
+	}
+	return &Error{why, server, blame.Mark(found.Verdict, err)}
 }
 
 // Exception is like [Config.ToolFailure], for an exception that the server's code did not expect.

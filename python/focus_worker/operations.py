@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import os
 import sys
+import time
 from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, Any
 
@@ -22,7 +23,7 @@ from .rewards.episodes import EnvNeeded
 from .rewards.function import Reward
 from .rewards.loading import load_reward
 from .runtime import versions
-from .runtime.blame import unknown_types
+from .runtime.blame import LOADS, unknown_types
 from .runtime.calls import Call, Limit, Randomness
 from .runtime.files import files_of_job
 from .runtime.objects import GIVEN, Object
@@ -53,6 +54,7 @@ SESSIONS: dict[str, Session] = {}  # by their `s`: the open sessions, and the en
 
 
 async def load(frame: Frame) -> Mapping[str, object]:
+    LOADS.append(time.time())
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:
         from .runtime.owner import watch

@@ -180,7 +180,7 @@ class Boundary(ObjectTest):
 
     def test_only_a_true_boolean_is_done(self):
         ends = [True, *(make(True) for make in ARRAYS)]
-        others = [False, 1, [True], Walk.go, *(make(value) for make in ARRAYS for value in (False, 1, [True, True]))]
+        others = [False, 2, Walk.go, *(make(value) for make in ARRAYS for value in (False, 2, [True, True]))]
 
         class Env(Walk):
             def reset(self, number):

@@ -101,7 +101,7 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 		out.Attempt++
 	}
 	watch := pausetime.Start(e.replies.paused)
-	err := r.run(ctx, func(ctx context.Context) error {
+	err := r.run(blame.WithTries(ctx, string(at.task.ID)), func(ctx context.Context) error {
 		// The clock starts again, because the wait for a slot or a server is no cost of the rollout.
 		watch = pausetime.Start(e.replies.paused)
 		// An attempt that was repeated after the wait for a server can have left checkpoints.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/engine"
 	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 	"focus/rollout"
@@ -33,7 +33,7 @@ func (s *Source) envScores(task rollout.Task) bool {
 	return s.inPython() || can.Task != nil
 }
 
-// foreseeUnusedReward warns, before a task is played, if the environment is known to give that task a reward which the
+// foreseeUnusedReward refuses the job, before a task is played, if the environment is known to give that task a reward which the
 // job's key `reward` replaces.
 func (s *Source) foreseeUnusedReward(task rollout.Task) {
 	if s.DropsEnvReward && s.envScores(task) {
@@ -41,14 +41,20 @@ func (s *Source) foreseeUnusedReward(task rollout.Task) {
 	}
 }
 
-// warnOfUnusedRewards warns of each source in which the job's key `reward` has replaced a reward of the environment
-// that was not 0.
-func (ss Sources) warnOfUnusedRewards(all *tally.Tally) {
-	for s, counts := range ss.withCounts(all) {
-		if counts.UnusedEnvReward.NotZero > 0 {
+// unusedRewardSink refuses the job before it writes a group in which the job's key `reward` has replaced a reward of the
+// environment that was not 0.
+type unusedRewardSink struct {
+	engine.Sink
+	sources Sources
+}
+
+func (u unusedRewardSink) Write(g engine.Group) error {
+	for _, s := range u.sources {
+		if g.Count.UnusedEnvReward.NotZero > 0 && s.Plan.Source == g.Task.Source {
 			s.warnOfUnusedReward()
 		}
 	}
+	return u.Sink.Write(g)
 }
 
 func (s *Source) warnOfUnusedReward() {
@@ -59,6 +65,6 @@ func (s *Source) warnOfUnusedReward() {
 	if s.Plan.Source != "" {
 		what += " in " + s.Plan.Source
 	}
-	s.Plan.Warnings.WarnAbout(notice.EnvRewardUnused, s.Plan.Source, fmt.Sprintf("%s does not count, because `reward` replaces it. "+
-		"To add both, write %s; see `focus help env-reward-unused`", what, s.Plan.worded("`reward: [env, …]`")))
+	s.Plan.Warnings.WarnAbout(notice.EnvRewardUnused, s.Plan.Source, fmt.Sprintf("%s would not count, because `reward` replaces it. "+
+		"To add both, write %s. To leave it out, write %s", what, s.Plan.worded("`reward: [env, …]`"), s.Plan.worded("`reward: [{kind: env, weight: 0}, …]`")))
 }

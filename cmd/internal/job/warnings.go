@@ -83,7 +83,6 @@ func (l *Live) warnOfJob() {
 func (r *running) warn(p rundir.Progress, at stage) {
 	channel := r.live.Plan.Warnings
 	r.live.Gather()
-	r.live.Sources.warnOfUnusedRewards(&p.Tally)
 	channel.Warn(notice.ServerGone, GoneWarning(r.outageWait))
 	if !r.Evaluates {
 		r.warnOfEvents(p)
@@ -220,7 +219,7 @@ func (p *Plan) timeLimitWarning(now rundir.Progress) string {
 		return p.worded("a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow, raise player.timeout")
 	}
 	key := "env.limits.call_time"
-	if lateCalls == 0 || ended > 0 && gjson.GetBytes(p.JSON, "env.limits.episode_time").Exists() {
+	if ended > 0 && gjson.GetBytes(p.JSON, "env.limits.episode_time").Exists() {
 		key = "env.limits.episode_time"
 	}
 	return p.worded("a tool reached its time limit, which counts as a mistake of the model. If the tool is only slow, raise " + key)

@@ -47,7 +47,7 @@ func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed,
 	if err != nil {
 		return err
 	}
-	s = recyclingSink{refusingSink{s, r.live.Plan.Warnings}}
+	s = recyclingSink{unusedRewardSink{refusingSink{s, r.live.Plan.Warnings}, r.live.Sources}}
 	err = r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
 	if broken, ok := errors.AsType[*engine.BrokenError](err); ok {
 		return broken // without the words about writing a group

@@ -43,8 +43,8 @@ func verdictsOfClients() map[string]blame.Verdict {
 	set(blame.Outage, "grpc", "refused", "timeout", "unavailable")
 	set(blame.Policy, "grpc", "bad argument")
 	for _, client := range []string{"requests", "httpx", "aiohttp"} {
-		set(blame.Outage, client, "refused", "hung up", "timeout", "429", "503", "529")
-		set(blame.Policy, client, "400", "401", "500")
+		set(blame.Outage, client, "refused", "hung up", "timeout", "401", "429", "500", "503", "529")
+		set(blame.Policy, client, "400")
 	}
 	for _, client := range []string{"openai", "anthropic"} {
 		set(blame.Outage, client, "refused", "hung up", "timeout", "429", "500", "503", "529", "stream")

@@ -102,6 +102,8 @@ func (g *Gate) onTimer(c *clock) {
 	case left > 0:
 		// The call has time left: the timer only marked the end of its youth, or its clock has started again since.
 		c.timer.Reset(left)
+	case c.Unchosen:
+		c.cancel(context.DeadlineExceeded)
 	case c.crowd == 1:
 		// The call ran alone, so it has waited in no queue. It is late by itself, as an endless loop is.
 		g.late[c.key] = record{crowd: 1}

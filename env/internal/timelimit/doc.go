@@ -9,6 +9,7 @@
 //  3. Any other call that reaches its limit has no result: [ErrCrowded]. Next time it runs alone.
 //  4. If it is then in time, half as many calls run at once. Quick calls raise the number again.
 //  5. Outside a job nobody would try again, so the limit is a plain one.
+//  6. Only the first rule holds for a limit that nobody has chosen, such as [Safety].
 //
 // Example:
 //

@@ -28,11 +28,17 @@ const (
 // tool needs no gate, and no goroutine of its own.
 const Own = outside.OwnTime
 
+// Safety is the time limit of a call for which nobody has chosen one. It only keeps a job from hanging, so it lies far
+// above what a tool, a step or a reward ordinarily waits.
+const Safety = 5 * time.Minute
+
 // Call describes a tool call and its time limit. Equal calls have the same Tool and Input.
 type Call struct {
 	Tool  string
 	Input []byte
 	Limit time.Duration
+	// Unchosen says that Limit is a safety limit. The gate then only ends the call, and a [blame.Ledger] judges it.
+	Unchosen bool
 }
 
 // Gate runs the tool calls that go to one server, and enforces their time limits. The zero Gate is ready, and safe for

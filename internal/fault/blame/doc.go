@@ -22,6 +22,8 @@
 //  3. The outermost mark counts.
 //  4. The [Crash] of a program is the policy's, unless the type and the stack of its final error prove another cause.
 //  5. An address is the job's, unless it is proven that the model has chosen it.
+//  6. Where a service and the model can both be the cause, a [Ledger] compares the call with others. Status 401 or 500 is
+//     the policy's only if other calls work meanwhile. A call that hangs is the policy's unless unrelated calls hang too.
 //
 // Example:
 //

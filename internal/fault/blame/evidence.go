@@ -2,6 +2,7 @@ package blame
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +36,8 @@ type Evidence struct {
 	MissingPackage bool `json:"missing_package"`
 	// MissingProgram is a program that the job's code has not found.
 	MissingProgram string `json:"missing_program"`
+	// MissingName says that the code of a tool uses a name which it has neither defined nor imported.
+	MissingName bool `json:"missing_name"`
 
 	// printed says that Text is any line of a program's output. Only the job's own patterns can rely on it.
 	printed bool
@@ -65,6 +68,17 @@ func (e Evidence) madeByModel() bool {
 	// A traceback has no source of such code. The system and drivers in C have no frame either, but their errors
 	// have a number or a module.
 	return e.Raised || e.Errno == "" && !strings.Contains(e.Types[0], ".")
+}
+
+func (e Evidence) isOfModelAPI(m Model) bool {
+	return e.is(modelAPITypes) || m.hasNotWritten(modelAPIWords, e.reported())
+}
+
+// isDisputed reports whether the request alone can have caused the status of an error. The API of a model takes any
+// text. If the model's own code has made the request, other calls of the tool may not use that service at all.
+func (e Evidence) isDisputed(m Model) bool {
+	hasStatus := e.Status == http.StatusUnauthorized || e.Status >= http.StatusInternalServerError
+	return hasStatus && !e.isOfModelAPI(m) && !slices.Contains(e.Stack, OfModel)
 }
 
 // reported returns the message, unless its class shows that it can be a text of the model.
@@ -116,6 +130,8 @@ type Lack string
 const (
 	Package Lack = "package"
 	Program Lack = "program"
+	// Name is the definition or the import of a name in its code.
+	Name Lack = "name"
 	// Key is a key that an API accepts, and credit for it.
 	Key Lack = "key"
 )
@@ -127,6 +143,8 @@ func (l Lack) Cure() string {
 		return "Install the package, or set python.interpreter to a Python that has it"
 	case Program:
 		return "Install the program, or add its folder to PATH"
+	case Name:
+		return "Define or import the name in the tool's code"
 	}
 	return "Give your code a key that the API accepts, and that has credit"
 }
@@ -141,12 +159,15 @@ type Finding struct {
 	Lacks Lack
 	// Listed says that the verdict comes from the job's own [Outages].
 	Listed bool
+	// Disputed says that an Outage is the model's mistake after all if other calls work meanwhile; see [Ledger.Failed].
+	Disputed bool
 }
 
 // Find returns who caused an error of the job's code. chain has the error and then its causes, and the
 // outermost that proves something counts.
 func (o Outages) Find(chain []Evidence, m Model) Finding {
 	var at choice
+	meantForModel := false
 	for _, e := range chain {
 		// The job's own lists come first, because its author knows the tools. If the model can cause an error,
 		// then the causes of that error prove nothing either.
@@ -162,14 +183,16 @@ func (o Outages) Find(chain []Evidence, m Model) Finding {
 		if !m.leavesToJob(e.MissingProgram) {
 			e.MissingProgram = ""
 		}
-		r := ruleFor(e.withStatus(m), m)
+		e = e.withStatus(m)
+		r := ruleFor(e, m)
 		at.noteCaller(e)
-		if r.service == Policy {
+		meantForModel = meantForModel || e.is(valueError)
+		if r.service == Policy || r.weak && meantForModel {
 			continue
 		}
 		verdict := r.service
 		at.noteAddresses(e)
-		if m.chose(at) {
+		if m.chose(at) || r.weak && m.named(at) {
 			verdict = r.chosen
 		}
 		// The model's code can have a key of its own, or use a client of the job. One reply must not stop the job.
@@ -177,7 +200,7 @@ func (o Outages) Find(chain []Evidence, m Model) Finding {
 			return Finding{Verdict: Outage, Error: e.line()}
 		}
 		if verdict != Policy {
-			return Finding{Verdict: verdict, Error: e.line(), Lacks: r.lacks}
+			return Finding{Verdict: verdict, Error: e.line(), Lacks: r.lacks, Disputed: verdict == Outage && e.isDisputed(m)}
 		}
 	}
 	return Finding{Verdict: Policy}

@@ -106,6 +106,12 @@ func (m Model) chose(c choice) bool {
 	return m.invented(c.addresses, said)
 }
 
+// named reports whether the model has given the address, even if it has read it before. A link from a search often
+// answers with 401 or 500.
+func (m Model) named(c choice) bool {
+	return Model{Said: m.Said, Arguments: m.Arguments}.chose(c)
+}
+
 // invented reports whether the model has written all of the addresses, and the job has given it none of them.
 func (m Model) invented(addresses, written []string) bool {
 	ofJob := func(address string) bool {

@@ -29,6 +29,9 @@ func ResumeAfter(err error) Resume {
 	case Outage, Gone:
 		return ResumeHelps
 	case Job, Refused:
+		if provesBug(err) {
+			return ResumeCannotHelp
+		}
 		return ResumeAfterFix
 	case Policy, Infrastructure:
 		// These verdicts only say that no outage was recognised. RuntimeError("the grader is busy") has one of them.

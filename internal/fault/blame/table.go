@@ -27,6 +27,9 @@ type rule struct {
 	lacks Lack
 	// ofModelAPI limits the row to the errors of the SDK of a model's API.
 	ofModelAPI bool
+	// weak says that the model often causes such an error too. A tool that turns it into a ValueError means it for the
+	// model, and an address in the model's arguments is its choice, wherever it has read it.
+	weak bool
 
 	statuses []int
 	errnos   []string
@@ -129,15 +132,26 @@ var table = []rule{
 		},
 	},
 	{
-		// All requests of focus have the same key. But the model can give a tool a wrong password.
-		verdicts: verdicts{Job, Policy, Policy},
-		statuses: []int{http.StatusUnauthorized, http.StatusForbidden},
+		// All requests of focus have the same key. That of a tool can have expired. A [Ledger] finds out whether the
+		// model has given a wrong password instead.
+		verdicts: verdicts{Job, Outage, Policy},
+		weak:     true,
+		statuses: []int{http.StatusUnauthorized},
 	},
 	{
-		// This request can be the cause, such as a query on which a tool's service crashes.
+		// The model can ask a tool for something that it may not have.
+		verdicts: verdicts{Job, Policy, Policy},
+		statuses: []int{http.StatusForbidden},
+	},
+	{
+		// The service is broken, or it crashes on this request alone. A [Ledger] tells the two apart.
+		verdicts: verdicts{Infrastructure, Outage, Policy},
+		weak:     true,
+		also:     func(e Evidence) bool { return e.Status >= http.StatusInternalServerError },
+	},
+	{
 		verdicts: verdicts{Infrastructure, Policy, Policy},
 		statuses: []int{http.StatusRequestTimeout},
-		also:     func(e Evidence) bool { return e.Status >= http.StatusInternalServerError },
 	},
 	{
 		// If a reward misses sympy, no rollout can be scored. If the model's code imports it, that is a wrong answer.
@@ -150,6 +164,13 @@ var table = []rule{
 		lacks:    Program,
 		also:     func(e Evidence) bool { return e.MissingProgram != "" },
 	},
+	{
+		// If a tool lacks `import math`, each right call of it would be trained as a mistake.
+		verdicts: verdicts{Job, Job, Policy},
+		lacks:    Name,
+		weak:     true,
+		also:     func(e Evidence) bool { return e.MissingName },
+	},
 }
 
 // otherwise is for any other error. A server has rejected the request, for example with 400, and would do so again.
@@ -160,6 +181,7 @@ var (
 	noCredit   = lazyregexp.New(`insufficient_quota|credit balance`)
 	timeout    = lazyregexp.New(`^(TimeoutError|socket\.timeout)$`)
 	brokenPipe = lazyregexp.New(`^BrokenPipeError$`)
+	valueError = lazyregexp.New(`^ValueError$`)
 	// brokenStream matches an error event in an answer that has begun with status 200.
 	brokenStream = lazyregexp.New(`(?i)overloaded|\b(api|server|rate_limit)_error\b|server had an error`)
 	// modelAPITypes and modelAPIWords match the errors of the SDKs of OpenAI, of Anthropic, and of those that copy them.
@@ -173,7 +195,7 @@ var (
 // ruleFor returns the row that decides. Words that the model has written prove nothing: it could otherwise avoid a
 // bad reward by asking for the city "connection refused", and getting "no such city: connection refused".
 func ruleFor(e Evidence, m Model) rule {
-	ofModelAPI := e.is(modelAPITypes) || m.hasNotWritten(modelAPIWords, e.reported())
+	ofModelAPI := e.isOfModelAPI(m)
 	for _, r := range table {
 		if r.ofModelAPI && !ofModelAPI {
 			continue

@@ -42,7 +42,7 @@ var (
 		"`reset` draws random numbers, which are the same in all rollouts of a task.",
 		"Name sessions and folders with `uuid` or `tempfile`. If the numbers only make up the task, ignore this warning.")
 	TimeLimit = define("time-limit",
-		"A tool or a program reached its time limit, which counts as a mistake of the model.",
+		"A tool or a program reached its time limit, which counts as a mistake of the model. If the job sets none, a safety limit ends the rollout as truncated.",
 		"If it is only slow, raise the limit that the warning names, or lower `run.concurrency`.")
 	Standstill = define("standstill",
 		"The job did not run for over a second, as when a scheduler or Ctrl-Z suspends it. So focus repeats the rollouts and rewards that were under way, with their tool calls.",
@@ -57,11 +57,11 @@ var (
 		"Your code has returned, passed or got a value that can mean several things, such as a text as a score, an object as an observation, or an empty cell in place of a default.",
 		"Check what the warning says that focus has made of it. Then use one of the forms that it names.")
 	RewardsAdded = define("rewards-added",
-		"Both `step` and `get_reward` of a class give rewards, and they are added.",
-		"Write `add_get_reward = True` in the class, or `False` to count only those of `step`.")
+		"Both `step` and `get_reward` of a class give rewards. If `get_reward` returns the sum of the steps, adding both would count it twice.",
+		"To add both, write `add_get_reward = True` in the class, or `False` to count only those of `step`.").stops()
 	EnvRewardUnused = define("env-reward-unused",
-		"The environment gives a reward, and the job's `reward` replaces it.",
-		"To add both, write `reward: [env, score.py]`. To record it without counting it, list `{kind: env, weight: 0}`. If it should not count, ignore this warning.")
+		"The environment gives a reward, and the job's `reward` would replace it. With a length penalty alone, a short wrong answer would win.",
+		"To add both, write `reward: [env, score.py]`. If it should not count, write `reward: [{kind: env, weight: 0}, score.py]`.").stops()
 	EnvClose = define("env-close",
 		"The method `close` of an environment failed, so a container or a file may be left.",
 		"Fix `close`.")
@@ -82,7 +82,7 @@ var (
 		"Put the code into a file, or remove the setting.")
 	ObjectWaits = define("object-waits",
 		"A call of a Python object has waited for a minute.",
-		"Look at the line that the warning names. To end such calls, set `python.limit`.")
+		"Look at the line that the warning names. To end such calls sooner, set `python.limit`.")
 	TaskValues = define("task-values",
 		"Your script has passed tasks or `args` as Python values, and your code gets one of them with another type.",
 		"Convert the value in your script, or check that your code expects this form.")

@@ -12,7 +12,7 @@ import traceback
 from typing import TYPE_CHECKING, Any, Literal
 
 from ..runtime.blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
-from ..runtime.calls import FRAME, Limit, Unsupported
+from ..runtime.calls import FRAME, CPULimit, Limit, Unsupported
 from ..runtime.files import FOLDERS, short
 from .forms import converted, only_item, shown
 from .metrics import MAX_DEPTH, metrics_of
@@ -177,7 +177,7 @@ def describe(error: BaseException) -> WorkerError:
         line = f"{short(error.filename)}:{error.lineno}"
     frame = FRAME.get()
     frame["starved"] = frame.get("starved") or is_starved(error)
-    kinds = {Limit: "limit", Unsupported: "unsupported"}
+    kinds = {Limit: "limit", CPULimit: "cpu", Unsupported: "unsupported"}
     return {
         "kind": kinds.get(type(error)) or kind_of_error(error),
         "evidence": evidence(error),

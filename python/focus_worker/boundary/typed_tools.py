@@ -115,8 +115,6 @@ class TypedTool:
     def add_parameter(self, function: object, owner: type, name: str, hint: object) -> None:
         """Gives a typed parameter its schema, and its converter unless the tool is to get plain JSON."""
         adapter = self.adapter_of(name, hint)
-        if not adapter:
-            return
         declared = native(getattr(function, "typed_arguments", getattr(owner, "typed_arguments", None)))
         if declared is not None and not isinstance(declared, bool):
             raise Unsupported(f"typed_arguments of {self.schema['name']} is {declared!r}; it must be True or False")
@@ -125,12 +123,23 @@ class TypedTool:
         use = None
         if kinds and not declared:
             use = self.json_use(function, owner, name, hint, rows_are_json=not FRAME.get().get("object"))
-        if declared or declared is None and kinds and not use:
+        # A StrEnum does all that its text does.
+        if use and not use.code and all(issubclass(kind, enum.StrEnum) for kind in classes_in(hint)):
+            use = None
+        needs_type = kinds and (declared or declared is None and not use)
+        if not adapter:
+            if needs_type:  # each right call would raise an error, which the model reads as its own mistake
+                raise Unsupported(f"the code needs a {kinds[0]}, but {FRAME.get()['untyped'][-1]}")
+            return
+        if declared or needs_type:
             self.converters[name] = adapter.convert
         elif declared is None and use:
-            why = f"because of `{use.code}`" if use.code else "because its code may work with that"
             advice = f"For {kinds[0]}, give the tool or its class the attribute `typed_arguments = True`"
-            self.warn(name, f"{why}. {advice}. To keep JSON, set it to False")
+            advice += ". To keep JSON, set it to False"
+            if not use.code:  # either guess could make a right call compare unequal to the answer
+                parameter = f"the parameter {name} of the tool {self.schema['name']}"
+                raise Unsupported(f"the code does not show whether {parameter} needs its type or plain JSON. {advice}")
+            self.warn(name, f"because of `{use.code}`. {advice}")
         if not use or use.fits_schema:
             properties = self.parameters["properties"]
             about = properties[name].get("description")

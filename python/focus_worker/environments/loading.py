@@ -129,7 +129,9 @@ async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
         and not frame.get("convention")
         and "gymnasium" not in packages_of(environment.kind)
     ):
-        environment.guesses.add(role_of_step(environment.kind)[1])
+        role, guess = role_of_step(environment.kind)
+        environment.guesses.add(guess)
+        environment.guessed_step = role != GAME and bool(guess)
     if environment.kind is object and isinstance(make, type):
         environment.kind = make
     for made in frame.get("inspected", []):

@@ -183,7 +183,7 @@ class Dialogue:
         """Answers the last requests, and runs the method up to the next ones, or to its end."""
         self.call.frame = FRAME.get()
         self.call.frame["converted"] = self.converted
-        self.call.used, self.call.began = 0.0, clock.now()
+        self.call.used, self.call.computed, self.call.began = 0.0, 0.0, clock.now()
         await asyncio.sleep(0)
         for request, answer in zip(self.sent, answers):
             if not request.answer.done():  # asyncio.wait_for can have given it up

@@ -9,10 +9,11 @@ import os
 import pkgutil
 import re
 import sys
+import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from types import CodeType, FrameType, TracebackType
+from types import CodeType, FrameType, ModuleType, TracebackType
 from typing import TYPE_CHECKING, Any, cast
 
 if TYPE_CHECKING:
@@ -24,6 +25,7 @@ OBJECT_CODE: set[CodeType] = set()
 LONGEST_CHAIN = 32  # the most causes of one error that are described; an ExceptionGroup can have thousands
 LONGEST_MESSAGE = 4096  # the most characters of an error's message that focus gets
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
+LOADS = [time.time()]  # when the worker started, and when it began to load each part of the job
 
 
 class JobError(Exception):
@@ -54,12 +56,50 @@ def evidence(error: BaseException) -> list[Evidence]:
     return [evidence_of(cause) for cause in itertools.islice(causes(error, set()), LONGEST_CHAIN)]
 
 
-def evidence_of(error: BaseException) -> Evidence:
-    frames = [
-        frame
-        for frame, _ in traceback.walk_tb(error.__traceback__)
-        if not frame.f_code.co_filename.startswith("<focus>")
+def evidence_in_tool(error: BaseException) -> list[Evidence]:
+    """Is like `evidence`, and also says which errors show a missing name.
+
+    Only the error of a tool needs that, because the model would read it as its own mistake.
+    """
+    return [
+        {**found, "missing_name": True} if lacks_name(cause, error) else found
+        for found, cause in zip(evidence(error), causes(error, set()))
     ]
+
+
+def lacks_name(error: BaseException, outermost: BaseException) -> bool:
+    """Says whether the job's own code has used a name that it has neither defined nor imported."""
+    frames = frames_of(error)
+    if not frames or not all(map(of_job, [*frames, *frames_of(outermost)])):
+        return False
+    # After `try: unicode` and `except NameError:`, the code that goes on can fail for a reason of its own.
+    if outermost.__context__ is error and not outermost.__cause__ and not raised_by_handler(outermost, error):
+        return False
+    # A library can have such a bug for one odd input of the model. A tool can be in an installed package itself.
+    if is_library(frames[-1].f_code.co_filename) and package_of(frames[-1]) != package_of(frames[0]):
+        return False
+    # An argument of the model can cause an UnboundLocalError, as when it fits no branch of an `if`.
+    if type(error) is NameError:
+        return last_operation(error) in ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
+    # `import urllib` does not import urllib.request. With getattr, the model can have given the name.
+    module = getattr(error, "obj", None) if type(error) is AttributeError else None
+    origin = read(str, lambda: cast("Any", module).__spec__.origin) if isinstance(module, ModuleType) else None
+    is_installed = bool(origin) and (origin in ("built-in", "frozen") or is_library(origin))
+    return is_installed and last_operation(error) in ("LOAD_ATTR", "LOAD_METHOD")
+
+
+def package_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
+
+
+def frames_of(error: BaseException) -> list[FrameType]:
+    """Returns the stack of an error, without the frames of focus."""
+    stack = traceback.walk_tb(error.__traceback__)
+    return [frame for frame, _ in stack if not frame.f_code.co_filename.startswith("<focus>")]
+
+
+def evidence_of(error: BaseException) -> Evidence:
+    frames = frames_of(error)
     anything: Any = error
     status = read(int, lambda: anything.response.status_code) or read(int, lambda: anything.status)
     found: Evidence = {
@@ -67,7 +107,7 @@ def evidence_of(error: BaseException) -> Evidence:
         "text": read(str, lambda: str(error)[:LONGEST_MESSAGE]),
         "status": status if status in range(100, 600) else 0,
         "errno": read(str, lambda: errno.errorcode[anything.errno]) if isinstance(error, OSError) else "",
-        "url": read(str, lambda: str(anything.request.url)),
+        "url": read(str, lambda: str(anything.request.url)) or status and read(str, lambda: anything.url),
         "stack": [owner for owner, _ in itertools.groupby(map(owner_of, frames, [None, *frames]))],
         "raised": last_operation(error) == "RAISE_VARARGS",
         "in_network": is_in_network(error, frames),
@@ -231,8 +271,17 @@ def of_job(frame: FrameType) -> bool:
         code in OBJECT_CODE
         or code.co_name != "<module>"
         and getattr(module, "__file__", None) == code.co_filename
+        and not is_new(code.co_filename)
         or "-packages" in code.co_filename
     )
+
+
+def is_new(file: str) -> bool:
+    """Says whether a file was written or removed after the job was loaded, as when a tool imports the model's code."""
+    try:
+        return LOADS[-1] < os.stat(file).st_mtime < time.time() + 1
+    except OSError:
+        return not is_library(file)
 
 
 def started_by_job(error: FileNotFoundError, frames: list[FrameType]) -> str:

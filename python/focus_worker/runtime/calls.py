@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextvars
 import functools
 import inspect
+import math
 import random
 import sys
 import types
@@ -36,6 +37,10 @@ class Unsupported(Exception):
 
 class Limit(BaseException):
     """A call took too long. It is no Exception, so `except Exception` does not catch it."""
+
+
+class CPULimit(Limit):
+    """A call without a chosen time limit has computed for too long."""
 
 
 class Elsewhere(Limit):
@@ -140,6 +145,7 @@ class Call:
         self.randomness = randomness
         self.frame = FRAME.get()
         self.used, self.began = 0.0, clock.now()
+        self.computed = 0.0  # the part of `used` in which the process has used the CPU
         self.interrupted: Limit | None = None
         self.releases = False  # the call runs `close`, so a shutdown waits for it and does not interrupt it
         self.has_one_task = False  # the call has started no further task, so it is over when its coroutine ends
@@ -165,6 +171,7 @@ class Call:
         Call.running = None
         took = clock.now() - self.entered
         self.used += took
+        self.computed += min(took, clock.cpu - self.cpu)
         Call.busy += took
         self.frame["ran"] = self.frame.get("ran", 0.0) + took
         if took > clock.GRAIN and not debugger.is_in_use():  # a pause at a breakpoint is no fault of the code
@@ -274,10 +281,10 @@ class Call:
                 task.cancel()
         began = Call.waiting[self] = self.spent()
         try:
-            while not task.done() and (seconds := self.spent() - began) < self.limit:
+            while not task.done() and (seconds := self.spent() - began) < (limit := self.limit_now()):
                 if Call.guard and seconds >= LONG_WAIT:
                     Call.guard.waits_long(self)
-                await asyncio.wait({task}, timeout=min(self.limit - seconds, LONG_WAIT / 10))
+                await asyncio.wait({task}, timeout=min(limit - seconds, LONG_WAIT / 10))
             # Only focus knows whether the call is late because it waits behind the calls of other workers.
             if not task.done() and self.frame["id"] in STOPS:
                 either: set[Future[Any]] = {task, STOPS[self.frame["id"]]}
@@ -293,6 +300,10 @@ class Call:
             raise error
         return value
 
+    def limit_now(self) -> float:
+        """Returns the time limit. A safety limit does not end a call that the user may hold at a breakpoint."""
+        return math.inf if Call.guard and "cpu" in self.frame and debugger.is_in_use() else self.limit
+
     def check_end(self) -> None:
         """Raises Limit if the worker is shutting down, unless this call closes an environment."""
         if Call.ending and not self.releases:
@@ -301,7 +312,12 @@ class Call:
 
     def check_time(self) -> None:
         """Raises Limit if the running call has used up its time."""
-        if self.used + clock.now() - self.entered - self.waited() >= self.limit:
+        took = clock.now() - self.entered
+        # The threads of a library can use several seconds of CPU time in one second.
+        if self.computed + min(took, clock.cpu - self.cpu) >= (cpu := self.frame.get("cpu", math.inf)):
+            self.interrupted = CPULimit(f"the call computed for more than {cpu:g} s (python.limit)")
+            raise self.interrupted
+        if self.used + took - self.waited() >= self.limit:
             self.interrupted = Limit(f"the call took longer than {self.limit:g} s (python.limit)")
             raise self.interrupted
 

@@ -79,6 +79,7 @@ class Evidence(TypedDict):
     import_race: NotRequired[bool]
     missing_package: NotRequired[bool]
     missing_program: NotRequired[str]
+    missing_name: NotRequired[bool]
 
 # env/python.formTrial, which Go reads.
 class FormAnswer(TypedDict):
@@ -310,6 +311,7 @@ class Segment(TypedDict):
 class SentFrame(TypedDict):
     op: str
     limit: float
+    cpu: NotRequired[float]
     fn: NotRequired[str]
     threads: NotRequired[bool]
     timed: NotRequired[bool]

@@ -257,8 +257,10 @@ class Forms(Played):
             (message,) = self.ask("open", row={}, messages=[])["messages"]
             self.assertEqual(message["tool_calls"], [{"id": "a", "name": "look", "arguments": {"at": 1}}])
 
-    def test_an_attribute_done_that_only_looks_true_is_named(self):
+    def test_an_attribute_done_that_only_looks_true_stops_the_job(self):
         source = "class Hunt:\n def reset(self): pass\n def dig(self, done): self.done = done"
-        for done, named in [(1, True), ([True], True), (0, False), (2, False), (["a"], False), (False, False)]:
+        for done in 0, 2, ["a"], False:
             self.play(source, "Hunt", {}, [("dig", {"done": done})])
-            self.assertEqual("Hunt.done" in self.warnings, named, done)
+        for done in 1, [True]:
+            with self.assertRaisesRegex(JobError, "Hunt.done is .* write self.done = True"):
+                self.play(source, "Hunt", {}, [("dig", {"done": done})])

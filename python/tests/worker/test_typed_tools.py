@@ -89,10 +89,11 @@ class Plain(Case):
             self.assertRaisesRegex(BadArgument, "x: must be one of", convert, "BIG")
 
     def test_an_attribute_settles_what_the_code_leaves_open(self):
-        for declared in (None, False, True):
+        for declared in (False, True):
             schema, convert = self.load("Size", declared=declared)
             self.assertEqual((schema, convert("big")), (SIZE | ABOUT, self.module.Size.BIG if declared else "big"))
-            self.assertEqual("typed_arguments = True" in "".join(self.warnings), declared is None)
+            self.assertEqual(self.warnings, [])
+        self.assertRaisesRegex(Unsupported, "does not show .* `typed_arguments = True`", self.load, "Size")
         self.assertRaisesRegex(Unsupported, "typed_arguments of buy is 'no'", self.load, "Size", declared="no")
 
     def test_a_game_can_have_a_cached_tool(self):
@@ -105,6 +106,7 @@ class Plain(Case):
 
     def test_without_pydantic(self):
         with mock.patch.dict(sys.modules, pydantic=None):
+            self.assertRaisesRegex(Unsupported, "needs a Book, .* Install pydantic", self.load, "Book", "x.title")
             schema, convert = self.load("Book")
         self.assertEqual((schema, convert({"title": "A"})), (ABOUT, {"title": "A"}))
         self.assertRegex(self.warnings[0], "parameter x of the tool buy .* Install pydantic")

@@ -78,8 +78,8 @@ class Subclasses(Played):
         self.assertEqual(self.first(GYM, "Plain", row), [repr(row["options"])])
 
     def test_a_lost_column_is_named(self):
-        self.first(GYM, "limited", {"level": 7, "other": 1})
-        self.assertIn("Level.reset does not get the columns level, because its wrapper TimeLimit", self.warnings)
+        with self.assertRaisesRegex(Exception, "Level.reset does not get the columns level, because its wrapper"):
+            self.first(GYM, "limited", {"level": 7, "other": 1})
         self.first(GYM, "Wraps", {"level": 7})
         self.assertIn("Wraps.reset does not get the columns level,", self.warnings)
         with self.assertRaisesRegex(TypeError, "levle"):

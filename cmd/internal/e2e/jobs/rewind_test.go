@@ -84,7 +84,7 @@ func (w *walker) registry() *cmd.Registry {
 		}), nil
 	})
 	cmd.RegisterReward(r, "first", "", func(none) (reward.Reward, error) {
-		return reward.Reward{Name: "first", Score: func(_ context.Context, samples []reward.Sample) (out []reward.Score) {
+		return reward.Reward{Name: "first", ReadsEnv: true, Score: func(_ context.Context, samples []reward.Sample) (out []reward.Score) {
 			for _, s := range samples {
 				moves := strings.Trim(s.Completion[len(s.Completion)-1].Content, "[]")
 				out = append(out, reward.Score{Value: s.Outcome, Extra: fmt.Appendf(nil, `{"mistake_turn": %d}`, strings.Index(moves, "W"))})

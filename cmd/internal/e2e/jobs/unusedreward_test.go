@@ -1,11 +1,13 @@
 package jobs
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
+	"focus/cmd"
 	"focus/internal/fault/notice"
 )
 
@@ -26,11 +28,19 @@ func TestNoRewardIsDroppedUnseen(t *testing.T) {
 		"a game":                 {toolJob(t, game), form, 0.25, 2},
 		"a game without rewards": {toolJob(t, strings.Replace(game, "2", "0", 1)), form, 0.25, 0},
 	} {
-		sum := ran(t, c.job, "--set", "reward="+c.reward, "--out", newDir(t))
+		args := []string{c.job, "--set", "reward=" + c.reward}
+		if c.unused != 0 {
+			code, out, errs := focus(t, slices.Concat([]string{"run"}, args, []string{"--out", newDir(t)})...)
+			assert.Equal(t, cmd.ExitRefused, code, name)
+			assert.Contains(t, out+errs, "`reward: [env, …]`", name)
+			args = append(args, "--set", "warnings.env-reward-unused=show")
+		}
+		sum := ran(t, append(args, "--out", newDir(t))...)
 		assert.Equal(t, c.want, sum.Reward, name)
 		assert.Equal(t, c.unused, sum.UnusedEnvReward.Sum, name)
 		assert.Equal(t, c.unused != 0, textsOfCode(sum, notice.EnvRewardUnused) != "", name)
 	}
-	assert.Contains(t, allPrinted(t, "run", post, "--set", "reward="+form, "--out", newDir(t)), "not counted: mean 1.000 of 1 rollout")
-	assert.Contains(t, allPrinted(t, "tasks", post, "--check", "--set", "reward="+form), "`reward: [env, …]`")
+	const accepted = "warnings.env-reward-unused=show"
+	assert.Contains(t, allPrinted(t, "run", post, "--set", "reward="+form, "--set", accepted, "--out", newDir(t)), "not counted: mean 1.000 of 1 rollout")
+	assert.Contains(t, allPrinted(t, "tasks", post, "--check", "--set", "reward="+form, "--set", accepted), "`reward: [env, …]`")
 }

@@ -13,6 +13,7 @@ from ...boundary.signatures import Signature
 from ...boundary.tools import is_method, self_names
 from ...boundary.values import native
 from ...legacy.games import returns_game_step, returns_one_value, used_by
+from ...runtime.blame import JobError
 from ...runtime.calls import Unsupported
 from .base import needs_arguments
 from .textworld import is_own_step
@@ -46,6 +47,15 @@ def role_of_step(kind: type) -> tuple[str, str]:
         f"focus takes {name} for a tool, because it cannot see that it returns a text, a reward and whether the game "
         f"ends. If it does, write the type hint {GAME_HINT}. If not, write `-> str`, or set env.convention to trl"
     )
+
+
+def check_no_game(kind: type, result: object) -> None:
+    """Stops the job if a method `step` that focus has taken for a tool returns the step of a game."""
+    if isinstance(result, tuple) and len(result) > 2 and isinstance(native(result[1]), (int, float)):
+        raise JobError(
+            f"focus took {kind.__name__}.step for a tool, but it has returned a step of a game, whose reward would be lost. "
+            f"Write the type hint {GAME_HINT}. If it is a tool, set env.convention to trl"
+        )
 
 
 def hinted_role(step: object) -> str:

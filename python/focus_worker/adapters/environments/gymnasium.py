@@ -13,6 +13,7 @@ from ...boundary.messages import add_observation, observation_for_wire, prompt_o
 from ...boundary.metrics import metrics_of
 from ...boundary.results import as_score
 from ...boundary.signatures import Signature, is_async
+from ...runtime.blame import JobError
 from ...runtime.calls import FRAME, Call, Unsupported
 from .base import Options, as_written, packages_of, sample
 from .games import (
@@ -68,6 +69,9 @@ class Gymnasium(WithTools):
         if own_reward and not self.tools:
             self.ignores_reward = why_not_scored(made)
         self.has_outcome = own_reward and not self.ignores_reward
+        # `step` mentions get_reward, and is taken to return it. The first reward of a step confirms that.
+        is_guessed = not own_reward and declared_adding(made) is None
+        self.may_lose_reward = is_guessed and hasattr(made, "get_reward") and not why_not_scored(made)
         self.adds_reward = self.has_outcome and declared_adding(made) is None
         if not packages_of(self.kind) & {"gymnasium", "gem"}:  # their classes give rewards only in `step`
             self.guesses.add(misnamed_reward(self.kind))
@@ -119,9 +123,20 @@ class Gymnasium(WithTools):
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
         scored = as_score(state.step, "reward", reward, info)
+        self.may_lose_reward = self.may_lose_reward and not scored.get("reward")
+        if done and self.may_lose_reward:
+            await self.check_nothing_lost(call, state)
         if "metrics" in answer:  # get_reward ran after `step`, so its metrics replace equal names
             scored.update(metrics_of(scored.get("metrics"), answer["metrics"]))
         return {**answer, **scored, **self.guesses.news()}
+
+    async def check_nothing_lost(self, call: Call, state: object) -> None:
+        """Stops the job if get_reward gives a reward that no step has returned."""
+        if lost := (await super().outcome(call, state)).get("outcome"):
+            raise JobError(
+                f"{self.kind.__name__}.get_reward gives {lost:g}, but step mentions it and has returned no reward. "
+                "To count it, write `add_get_reward = True` in the class. To leave it out, write False"
+            )
 
     async def outcome(self, call: Call, state: object) -> StepAnswer:
         return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
@@ -147,8 +162,6 @@ def check_actions(game: object) -> None:
 
 def why_not_scored(game: object) -> str:
     """Says why get_reward is not called in a class with `step` and no tools. Returns "" if it is called."""
-    if as_written():
-        return "env.convention is gymnasium, and the class has no tools"
     get_reward = getattr(game, "get_reward", None)
     if not callable(get_reward) or Signature.of(get_reward).missing({}):
         return "it is no method without parameters"

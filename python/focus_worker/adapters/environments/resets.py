@@ -12,6 +12,7 @@ from ...boundary.defaults import lacks, warn_of_empty_cells
 from ...boundary.forms import warn
 from ...boundary.hints import MAX_WRAPPERS
 from ...boundary.signatures import Signature
+from ...runtime.blame import JobError
 from ...runtime.calls import Call, Unsupported
 from .base import OpenAgain, packages_of
 
@@ -76,10 +77,14 @@ class Reset:
             )
         for inner, reset in self.wrapped.items():
             if lost := sorted(name for name in left_out - self.refused if reset.keywords or name in reset.names):
-                self.guesses.add(
+                text = (
                     f"{inner}.reset does not get the columns {', '.join(lost)}, because its wrapper "
                     f"{self.kind.__name__} does not take them. Remove the wrapper, or let its reset pass them on"
                 )
+                # With a parameter of that name, the game would play another task than that of the row.
+                if set(lost) & set(reset.names) - {"options"}:
+                    raise JobError(text)
+                self.guesses.add(text)
 
 
 def layers_of_game(game: object) -> list[Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from typing import TYPE_CHECKING, Any
 
-from ...boundary.forms import converted, listed_flag
+from ...boundary.forms import listed_flag, shown
 from ...boundary.messages import for_wire, result_content
 from ...boundary.pydantic_types import BadArgument
 from ...boundary.results import as_score, describe, mistake_of, split_mistake
@@ -15,8 +15,10 @@ from ...boundary.tools import self_names
 from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
 from ...legacy.tools import json_use
+from ...runtime.blame import JobError, evidence_in_tool
 from ...runtime.calls import Call, Limit, Unsupported
 from .base import Environment, as_written, has_aclose, needs_arguments, sample
+from .games import check_no_game
 
 if TYPE_CHECKING:
     from ...runtime.messages import StepAnswer, StepCall, ToolSchema
@@ -26,6 +28,7 @@ class WithTools(Environment):
     """An environment whose states can have methods that the model calls."""
 
     observes = True
+    guessed_step = False  # `step` is a tool only because nothing shows that it gets the replies
 
     def offer(self, names: list[str], made: Any) -> None:
         """Makes tools of the methods with these names, and of the `schemas` of made, which is None if no object exists.
@@ -57,6 +60,8 @@ class WithTools(Environment):
         name = tool["name"]
         try:
             returned = await self.run_tool(call, state, name, tool["arguments"])
+            if name == "step" and self.guessed_step:
+                check_no_game(self.kind, returned)
             result, blamed = split_mistake(returned)
             answer: StepAnswer = {**tool_result(name, result), **blamed}
         except BadArgument as error:
@@ -69,7 +74,7 @@ class WithTools(Environment):
                 raise
             return {
                 **tool_result(name, {"error": message}),
-                "broke": broke,
+                "broke": {**broke, "evidence": evidence_in_tool(error)},
                 **mistake_of(getattr(error, "mistake_turn", None)),
             }
         # The attribute `done` lets a tool end the episode, which TRL cannot do. Only a boolean counts, because a class
@@ -81,8 +86,10 @@ class WithTools(Environment):
             except Limit:  # if this error were raised, the model would read that its tool was too slow
                 return {**answer, "done": True, "late_score": True}
         if done is not None and done is not False and listed_flag(done):
-            advice = "Only True ends the rollout, so it goes on. Set self.done = True, or rename the attribute"
-            converted(f"{type(state).__name__}.done", "the end flag", done, advice)
+            raise JobError(
+                f"{type(state).__name__}.done is {shown(done)}, which can be a flag or a counter. "
+                "To end the rollout, write self.done = True. Otherwise rename the attribute"
+            )
         return answer
 
     def run_tool(self, call: Call, state: Any, name: str, arguments: dict[str, object]) -> Any:
