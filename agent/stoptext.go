@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sort"
-	"strconv"
 	"strings"
 
 	"focus/internal/turn/content"
@@ -201,7 +200,7 @@ func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp *rollout.S
 		// The server has stopped at a string or a limit that does not count. The reply counts as truncated, unless there
 		// is room to sample the rest.
 		c.Finish = rollout.FinishLength
-		next := restOf(*sp, &c)
+		next := content.RestOfReply(*sp, &c)
 		if next.MaxTokens < 1 {
 			return c, stopHit{}, nil
 		}
@@ -222,56 +221,14 @@ func (x *exchange) sampleToStop(ctx context.Context, from Replies, sp *rollout.S
 		if len(part.Tokens) == 0 {
 			return c, stopHit{}, &policy.Error{Kind: policy.KindBadReply, Server: part.Server, Detail: "the rest of a reply has no ids"}
 		}
-		c = joined(c, part)
+		c = content.JoinReply(c, part)
 	}
 }
 
-// restOf returns the sampling parameters for the rest of a reply that the server has stopped too early. sp and c are
-// the parameters and the result of the first part.
-func restOf(sp rollout.SamplingParams, c *rollout.Completion) rollout.SamplingParams {
-	sp.MaxTokens -= len(c.Tokens)
-	// The rest of the reply gets a new seed, because the same seed would draw the same random numbers as
-	// the first part.
-	sp.Seed = rollout.DeriveSeed("after stop", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
-	for _, a := range c.Arrays {
-		if a.Prompt {
-			sp.ArraysFrom = a.End()
-		}
-	}
-	return sp
-}
-
-// joined appends the next part to a sampled reply. It does not write to the slices of either, which the
-// policy may keep.
-func joined(c, part rollout.Completion) rollout.Completion {
-	at := len(c.Tokens)
-	c.Tokens = slices.Concat(c.Tokens, part.Tokens)
-	c.Logprobs = slices.Concat(c.Logprobs, part.Logprobs)
-	c.Arrays = slices.Concat(c.Arrays, part.Arrays)
-	c.Versions = slices.Clone(c.Versions)
-	for _, v := range part.Versions {
-		if n := len(c.Versions); n > 0 && c.Versions[n-1].Version == v.Version {
-			c.Versions[n-1].End = at + v.End
-			continue
-		}
-		c.Versions = append(c.Versions, rollout.VersionSpan{Version: v.Version, Start: at + v.Start, End: at + v.End})
-	}
-	c.Finish = part.Finish
-	c.Matched = part.Matched
-	c.Exact = c.Exact && part.Exact
-	c.Latency += part.Latency
-	return c
-}
-
-// keepFirst ends a reply after its first n ids. It shortens all that the reply has for each id too, so that
-// logprobs, policy versions and arrays stay aligned with the ids in a row.
+// keepFirst ends a reply after its first n ids, as a stop string does.
 func keepFirst(c *rollout.Completion, promptLen, n int) {
-	c.Tokens = c.Tokens[:n]
+	*c = content.FirstOfReply(*c, promptLen, n)
 	c.Finish = rollout.FinishStop
-	c.Matched = -1
-	c.Logprobs = c.Logprobs[:min(n, len(c.Logprobs))]
-	c.Versions = content.FirstVersions(c.Versions, n)
-	c.Arrays = content.FirstArrays(c.Arrays, promptLen+n)
 }
 
 // cutText ends the text that the parser reads before the stop string, or after it if the request keeps it.

@@ -11,6 +11,7 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/fault/blame"
+	"focus/internal/turn/content"
 	"focus/internal/turn/picture"
 	"focus/parser"
 	"focus/policy"
@@ -99,9 +100,9 @@ func TestWhereTheSearchForStopStringsEnds(t *testing.T) {
 }
 
 func TestAReplyFromTwoRequests(t *testing.T) {
-	assert.False(t, joined(rollout.Completion{}, rollout.Completion{Exact: true}).Exact, "its first part was not exact")
+	assert.False(t, content.JoinReply(rollout.Completion{}, rollout.Completion{Exact: true}).Exact, "its first part was not exact")
 	ofReply := rollout.Array{Type: rollout.Uint8, Start: 5, Shape: []int{1}, Data: []byte{1}}
-	assert.Zero(t, restOf(rollout.SamplingParams{}, &rollout.Completion{Arrays: rollout.Arrays{ofReply}}).ArraysFrom, "no row of the prompt has come")
+	assert.Zero(t, content.RestOfReply(rollout.SamplingParams{}, &rollout.Completion{Arrays: rollout.Arrays{ofReply}}).ArraysFrom, "no row of the prompt has come")
 }
 
 func TestTakeFollowsTheExpansionAndTheLimitOfTheSequence(t *testing.T) {

@@ -88,7 +88,7 @@ type logged struct {
 
 func (l logged) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	from := policy.OriginOf(ctx)
-	c, _, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, nil, func() (rollout.Completion, *replies.Full, error) {
+	c, _, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, nil, func([]rollout.TokenID, rollout.SamplingParams) (rollout.Completion, *replies.Full, error) {
 		c, err := l.policy.Generate(ctx, p, sp)
 		return c, nil, err
 	})

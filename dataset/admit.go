@@ -15,8 +15,8 @@ const maxRowBytes = 1 << 30
 // maxRefusals is the most reasons that one refused group reports.
 const maxRefusals = 8
 
-// admit runs all checks on a group with these pictures, and returns the info column of its rows.
-func (w *Writer) admit(r Rows, pictures []rollout.Picture, encoder *infoEncoder) ([]infoJSON, error) {
+// admit runs all checks on a group, and returns the info column of its rows.
+func (w *Writer) admit(r Rows, encoder *infoEncoder) ([]infoJSON, error) {
 	var found []*RefusedError
 	trees := splitTrees(r, &found)
 	for _, t := range trees {
@@ -27,9 +27,6 @@ func (w *Writer) admit(r Rows, pictures []rollout.Picture, encoder *infoEncoder)
 			checkSample(s, r.prefixes[s], refusals(s, &found))
 		}
 		checkTree(t.nodes, t.samples, t.id, &found)
-	}
-	if w.cfg.format < since[picturesColumn] && len(pictures) > 0 && len(trees) > 0 {
-		ofTree(trees[0].id, &found)(ErrPicture, NoTurn, "the run has format %d, which cannot hold images: start a new run", w.cfg.format)
 	}
 	infos := make([]infoJSON, 0, len(r.Samples))
 	for _, s := range r.Samples {
@@ -42,9 +39,6 @@ func (w *Writer) admit(r Rows, pictures []rollout.Picture, encoder *infoEncoder)
 		}
 		if n := s.bytes(info); n > maxRowBytes {
 			refusals(s, &found)(ErrLength, NoTurn, "the row takes %d bytes, more than %d", n, maxRowBytes)
-		}
-		if w.cfg.format < since[agentColumn] && (s.Agent != "" || s.GivenTurns != 0 || len(s.Arrays) > 0) {
-			refusals(s, &found)(ErrLength, NoTurn, "the run has format %d, which cannot hold agents, given turns or arrays: start a new run", w.cfg.format)
 		}
 		infos = append(infos, info)
 	}

@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"encoding/json"
-	"os"
 	"reflect"
 	"slices"
 	"testing"
@@ -178,15 +177,4 @@ func onceEach() func(string) bool {
 		defer func() { seen[s] = true }()
 		return seen[s]
 	}
-}
-
-func TestARunOfFormat3GoesOnInIt(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/v3")))
-	w, err := Resume(config(t, dir))
-	require.NoError(t, err)
-	require.ErrorContains(t, w.Write(build(t, withArrays("y"))), "format 3")
-	require.NoError(t, w.Write(build(t, simple("z"))))
-	require.NoError(t, w.Close())
-	require.Equal(t, 3, proved(t, dir).Format)
 }

@@ -162,24 +162,3 @@ func TestEachFieldHasItsOwnColumnsInAnyOrder(t *testing.T) {
 		checkDigest(t, columns[0], sample, changed)
 	})
 }
-
-// A run that goes on in an older format must refuse a value for which it has no column, unless that is listed here.
-func TestAnOlderFormatLosesNoValueUnseen(t *testing.T) {
-	// A note is only for people. Pictures need their files, so TestGoldenRunOfVersion4 has them.
-	skipped := []string{noteColumn, picturesColumn}
-	rows := build(t, simple("a"))
-	check := func(t *testing.T, column string, changed Rows) {
-		if since[column] <= oldestResumed || slices.Contains(skipped, column) {
-			return
-		}
-		w := &Writer{cfg: Config{format: since[column] - 1}}
-		_, err := w.admit(changed, nil, &infoEncoder{})
-		require.ErrorContains(t, err, "which cannot hold", "admit.go lets a run lose the column %s", column)
-	}
-	eachField(t, rows.Samples[0], func(t *testing.T, columns []string, changed *Sample) {
-		check(t, columns[0], Rows{Samples: append([]*Sample{changed}, rows.Samples[1:]...), Nodes: rows.Nodes})
-	})
-	eachField(t, rows.Nodes[0], func(t *testing.T, columns []string, changed *Node) {
-		check(t, columns[0], Rows{Samples: rows.Samples, Nodes: append([]*Node{changed}, rows.Nodes[1:]...)})
-	})
-}

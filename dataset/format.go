@@ -17,9 +17,6 @@ const FormatVersion = 5
 
 const (
 	oldestFormat = 1
-	// oldestResumed is the oldest format in which a run goes on. It keeps that format, and so gets
-	// the digest that it would have got without the interruption.
-	oldestResumed = 3
 	// firstOnce is the first format that stores large values once.
 	firstOnce = 6
 	// newestFormat is FormatVersion with large values that are stored once.

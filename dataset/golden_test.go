@@ -41,8 +41,7 @@ func TestGoldenRun(t *testing.T) {
 	require.Equal(t, "b8c5d627f9d419ab14ea41c95d3f7882993d02acacfd7875d5ce3742d5b8e93c", r.Digest)
 }
 
-// Files of format 4 keep their digest, and a run that goes on in it writes the same bytes as before. The same rows
-// have that digest in format 5 too.
+// Files of format 4 keep their digest. The same rows have that digest in format 5 too.
 func TestGoldenRunOfVersion4(t *testing.T) {
 	const old = "testdata/v4"
 	r := proved(t, old)
@@ -50,36 +49,15 @@ func TestGoldenRunOfVersion4(t *testing.T) {
 	require.Equal(t, "5f2dc16bd6b21899929910691b62c4a92fa8b553c4edc14cf1e658642a2348fb", r.Digest)
 
 	groups := append(goldenGroups(), withArrays("g"))
-	cfg := config(t, t.TempDir())
-	cfg.format = 4
-	write(t, cfg, groups...)
-	require.Equal(t, shardFiles(t, old), shardFiles(t, cfg.Dir))
-	w, err := Resume(config(t, cfg.Dir))
-	require.NoError(t, err)
-	require.ErrorContains(t, w.Write(build(t, withPictures(t, "h"))), "format 4, which cannot hold images")
-	require.NoError(t, w.Write(build(t, simple("i"))))
-	require.NoError(t, w.Close())
-	require.Equal(t, 4, proved(t, cfg.Dir).Format)
-
 	dir := t.TempDir()
 	write(t, config(t, dir), groups...)
 	require.Equal(t, r.Digest, proved(t, dir).Digest)
 	require.NoDirExists(t, filepath.Join(dir, "pictures"))
 }
 
-// inFormat3 returns the config of a run that an older release began.
-func inFormat3(t *testing.T, dir string) Config {
-	cfg := config(t, dir)
-	cfg.format = 3
-	return cfg
-}
-
-// Files of format 3 keep their digest, and a run that goes on in it writes the same bytes as before.
+// Files of format 3 still verify and keep their digest.
 func TestGoldenRunOfVersion3(t *testing.T) {
 	const old = "testdata/v3"
-	dir := t.TempDir()
-	write(t, inFormat3(t, dir), goldenGroups()...)
-	require.Equal(t, shardFiles(t, old), shardFiles(t, dir))
 	r := proved(t, old)
 	require.Equal(t, "2efae9fe445ed307e07ed853d9387c7d93c3f5419187c5fa3a675960dc544588", r.IDsSHA256)
 	require.Equal(t, "98d9731935dc25899bebd2c50d078c7ba039baf694d779cfca128a12e3b505f3", r.Digest)
@@ -101,13 +79,9 @@ func TestGoldenRunOfVersion2(t *testing.T) {
 	r := proved(t, old)
 	require.Equal(t, "d482c5cd3c21287100c17cf0ad69dce0020d39cbb202ed27a9822751fdfe3074", r.IDsSHA256)
 	require.Equal(t, "0edf0693ca7a1000e1a9ee30602d44b4cc70a91ca41077b3151adbcb46bf57dc", r.Digest)
-	dir := t.TempDir()
-	write(t, inFormat3(t, dir), append(crashGroups(), offAnchor("e"))...)
-	require.Equal(t, r.Digest, proved(t, dir).Digest)
 }
 
-// Files of format 1 still verify and keep their digest. The same rows written
-// in format 3 have the same digest.
+// Files of format 1 still verify and keep their digest. They have the same rows as a new run.
 func TestGoldenRunOfVersion1(t *testing.T) {
 	const old = "testdata/v1"
 	r := proved(t, old)
@@ -115,8 +89,7 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 	require.Equal(t, "4ca4f0f43a3f905f39e93b3aac695357d87d2dffbcdfbd05071d077e9722fd89", r.Digest)
 
 	dir := t.TempDir()
-	write(t, inFormat3(t, dir), crashGroups()...)
-	require.Equal(t, r.Digest, proved(t, dir).Digest)
+	write(t, config(t, dir), crashGroups()...)
 	was, _ := readRun(t, old)
 	is, _ := readRun(t, dir)
 	for _, s := range is {
@@ -125,12 +98,8 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 	}
 	require.Equal(t, was, is)
 
-	// The current writer does not add files to a run of format 1.
 	into := t.TempDir()
 	require.NoError(t, os.CopyFS(into, os.DirFS(old)))
-	_, err := Resume(config(t, into))
-	require.ErrorContains(t, err, fmt.Sprintf("has format 1, and this focus writes %d", FormatVersion))
-	require.Equal(t, shardFiles(t, old), shardFiles(t, into))
 
 	// One run must not have files of two formats.
 	name := filepath.Join(into, ManifestName)
@@ -140,4 +109,35 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 	mixed := mustVerify(t, into)
 	require.False(t, mixed.OK())
 	require.Equal(t, "its format is 1, the manifest says 3", mixed.Problems[0].Detail)
+}
+
+func TestNothingIsAddedToARunOfAnOlderFormat(t *testing.T) {
+	for format := oldestFormat; format < FormatVersion; format++ {
+		old, dir := fmt.Sprintf("testdata/v%d", format), t.TempDir()
+		require.NoError(t, os.CopyFS(dir, os.DirFS(old)))
+		_, err := Resume(config(t, dir))
+		require.ErrorContains(t, err, fmt.Sprintf("has format %d, and this focus writes %d", format, FormatVersion))
+		require.Equal(t, shardFiles(t, old), shardFiles(t, dir))
+		require.Equal(t, format, proved(t, dir).Format)
+	}
+}
+
+func TestOnlyAnEndlessRunGoesOnUnderOtherRules(t *testing.T) {
+	cfg := config(t, t.TempDir())
+	write(t, cfg, simple("a"))
+	cfg.Metadata.Rules = 9
+	cfg.Metadata.Estimator = "the new default"
+	_, err := Resume(cfg)
+	require.ErrorContains(t, err, "other rules")
+
+	cfg.ForgetTrees = true
+	w, err := Resume(cfg)
+	require.NoError(t, err)
+	require.NoError(t, w.Write(build(t, simple("b"))))
+	require.NoError(t, w.Close())
+	proved(t, cfg.Dir)
+
+	cfg.Metadata.Estimator = "a third one"
+	_, err = Resume(cfg)
+	require.ErrorContains(t, err, "another config")
 }

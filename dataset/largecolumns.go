@@ -36,10 +36,13 @@ func (l LargeColumns) Format() int {
 	return FormatVersion
 }
 
+// LargeColumns returns how the run stores large values.
+func (m Manifest) LargeColumns() LargeColumns { return storageOf(m.Format) }
+
 // checkResumed returns an error if a resumed run has another output.large_columns than it began with. The digest covers
 // a value that is stored once by its hash, so it would depend on the moment of the change.
 func (l LargeColumns) checkResumed(m Manifest) error {
-	began := storageOf(m.Format)
+	began := m.LargeColumns()
 	if (began == largeOnce) == (l == largeOnce) {
 		return nil
 	}

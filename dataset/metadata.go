@@ -38,6 +38,9 @@ type Metadata struct {
 	Estimator string
 	// EstimatorParams are its parameters as JSON.
 	EstimatorParams json.RawMessage
+	// Rules is the stamp of the rules by which focus has made the rows; 0 if it is not known. Rows with different
+	// stamps can differ although their job is the same.
+	Rules int
 }
 
 // Keys of the Arrow schema metadata.
@@ -56,6 +59,8 @@ const (
 	// Files have the keys of the strategy only if there is one.
 	keyStrategy       = "focus.strategy"
 	keyStrategyParams = "focus.strategy_params"
+	// Files have the stamp of the rules only if it is known.
+	keyRules = "focus.rules"
 )
 
 func (m Metadata) validate() error {
@@ -89,6 +94,9 @@ func (m Metadata) schema(t table, format int) *arrow.Schema {
 	if m.Strategy != "" {
 		keys, values = append(keys, keyStrategy, keyStrategyParams), append(values, m.Strategy, string(m.StrategyParams))
 	}
+	if m.Rules != 0 {
+		keys, values = append(keys, keyRules), append(values, strconv.Itoa(m.Rules))
+	}
 	md := arrow.NewMetadata(keys, values)
 	return arrow.NewSchema(t.columns(format), &md)
 }
@@ -113,6 +121,7 @@ func readMetadata(s *arrow.Schema, t table) (Metadata, error) {
 		Strategy: get(keyStrategy), StrategyParams: raw(get(keyStrategyParams)),
 		Estimator: get(keyEstimator), EstimatorParams: raw(get(keyParams)),
 	}
+	m.Rules, _ = strconv.Atoi(get(keyRules)) // a file without the key has the stamp 0
 	if sum := sha256.Sum256(m.Config); get(keyConfigSum) != hex.EncodeToString(sum[:]) {
 		return Metadata{}, errors.New("the hash of the config is wrong")
 	}
@@ -136,9 +145,12 @@ func raw(s string) json.RawMessage {
 	return json.RawMessage(s)
 }
 
-func (m Metadata) equal(o Metadata) bool {
-	return m.RunID == o.RunID && bytes.Equal(m.Config, o.Config) && m.Model == o.Model &&
-		m.TokenizerSHA256 == o.TokenizerSHA256 && m.TemplateSHA256 == o.TemplateSHA256 &&
-		m.Strategy == o.Strategy && bytes.Equal(m.StrategyParams, o.StrategyParams) &&
+// sameRun reports whether two files can belong to one run. A training goes on under new rules, which can change the
+// defaults of the search and the estimator. So these are compared only between files with the same stamp.
+func (m Metadata) sameRun(o Metadata) bool {
+	sameJob := m.RunID == o.RunID && bytes.Equal(m.Config, o.Config) && m.Model == o.Model &&
+		m.TokenizerSHA256 == o.TokenizerSHA256 && m.TemplateSHA256 == o.TemplateSHA256
+	sameMethods := m.Strategy == o.Strategy && bytes.Equal(m.StrategyParams, o.StrategyParams) &&
 		m.Estimator == o.Estimator && bytes.Equal(m.EstimatorParams, o.EstimatorParams)
+	return sameJob && (sameMethods || m.Rules != o.Rules)
 }

@@ -68,8 +68,8 @@ func Resume(cfg Config) (*Writer, error) {
 	if changed != nil && len(m.Shards) > 0 {
 		return nil, fmt.Errorf("resume run in %s: %w", cfg.Dir, changed)
 	}
-	if changed == nil && m.Format >= oldestResumed {
-		cfg.format = m.Format
+	if m.Format < FormatVersion && len(m.Shards) > 0 {
+		return nil, fmt.Errorf("resume run in %s: it has format %d, and this focus writes %d: use another directory", cfg.Dir, m.Format, cfg.format())
 	}
 	trees := map[rollout.TreeID]bool{}
 	if cfg.ForgetTrees {
@@ -95,7 +95,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 		pairBytes: map[int]int64{}, inherited: map[int]bool{}, openFiles: map[string]bool{}, openTrees: map[string]bool{},
 		outcomes: map[rollout.TreeID]json.RawMessage{},
 	}
-	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
+	w.manifest = Manifest{Format: cfg.format(), RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.sweep(); err != nil {
 		return nil, err
 	}

@@ -76,16 +76,19 @@ func checkSize(dir string, s Shard) error {
 
 // checkSameJob refuses a shard that the writer of this config would not have written.
 func (c Config) checkSameJob(s Shard, md Metadata, format int) error {
-	if format != c.format {
-		return fmt.Errorf("%s has format %d, and this focus writes %d: finish the run with the version that started it", s.Name, format, c.format)
+	if format != c.format() {
+		return fmt.Errorf("%s has format %d, and this focus writes %d: use another directory", s.Name, format, c.format())
 	}
-	if !md.equal(c.Metadata) {
+	if md.Rules != c.Metadata.Rules && !c.ForgetTrees {
+		return fmt.Errorf("%s was written under other rules; only an endless run can go on under new ones, so use another directory", s.Name)
+	}
+	if !md.sameRun(c.Metadata) {
 		return fmt.Errorf("%s was written with another config, model or template; use those of the run, or another directory", s.Name)
 	}
 	return nil
 }
 
-// checkNewestShard refuses the run of another job. All shards of a run have the same metadata, so the newest one
+// checkNewestShard refuses the run of another job. All shards of a run have the same job, so the newest one
 // that is whole answers for all. Missing and damaged ones are left to [Verify], because no new row depends on them.
 func checkNewestShard(cfg Config, m Manifest) error {
 	run := &Run{Dir: cfg.Dir, Manifest: m, mem: cfg.mem}
@@ -112,7 +115,7 @@ func checkNewestShard(cfg Config, m Manifest) error {
 // because Arrow may only decode a file whose hash has been checked, and that would read all of it.
 func (c Config) beginsLikeNewShard(s Shard) bool {
 	var empty bytes.Buffer
-	if ipc.NewWriter(&empty, ipc.WithSchema(c.Metadata.schema(tableNodes, c.format))).Close() != nil {
+	if ipc.NewWriter(&empty, ipc.WithSchema(c.Metadata.schema(tableNodes, c.format()))).Close() != nil {
 		return false
 	}
 	const endOfStream = 8

@@ -66,7 +66,7 @@ func createShard(cfg Config, t table, number int) (*shardFile, error) {
 	}
 	s.sink = &sink{file: s.file, sum: sha256.New(), quick: xxh3.New()}
 	s.out = bufio.NewWriterSize(s.sink, 1<<16)
-	schema := cfg.Metadata.schema(t, cfg.format)
+	schema := cfg.Metadata.schema(t, cfg.format())
 	s.stream = ipc.NewWriter(s.out, append(cfg.Compression.options(), ipc.WithSchema(schema), ipc.WithAllocator(cfg.mem))...)
 	s.batch = array.NewRecordBuilder(cfg.mem, schema)
 	if t == tableSamples {

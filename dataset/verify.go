@@ -173,7 +173,7 @@ func (v *verifier) unexpected() {
 	}
 }
 
-// metadata checks that all files have the same metadata.
+// metadata checks that all files describe the same run.
 func (v *verifier) metadata(s Shard, md Metadata, format int) {
 	if want := v.run.Manifest.Format; format != want {
 		v.problem(s.Name, -1, checkMetadata, "its format is %d, the manifest says %d", format, want)
@@ -181,8 +181,10 @@ func (v *verifier) metadata(s Shard, md Metadata, format int) {
 	if v.first == nil {
 		v.first, v.firstName = &md, s.Name
 	}
-	if !v.first.equal(md) {
+	if !v.first.sameRun(md) {
 		v.problem(s.Name, -1, checkMetadata, "what it says about the run differs from %s", v.firstName)
+	} else if md.Rules != v.first.Rules {
+		v.first, v.firstName = &md, s.Name // the later files must be like the first one with the new rules
 	}
 }
 

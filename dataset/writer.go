@@ -55,9 +55,10 @@ type Config struct {
 	Pictures *picture.Store
 
 	mem memory.Allocator
-	// format is that of the files. A run that goes on keeps its own.
-	format int
 }
+
+// format returns the format of the files.
+func (c Config) format() int { return c.LargeColumns.Format() }
 
 func (c Config) withDefaults() Config {
 	if c.BatchBytes == 0 {
@@ -71,9 +72,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.FS == nil {
 		c.FS = osFS{}
-	}
-	if c.format == 0 {
-		c.format = c.LargeColumns.Format()
 	}
 	if c.mem == nil {
 		c.mem = recycled
@@ -139,9 +137,8 @@ func (w *Writer) Write(r Rows) error {
 	if err := w.usable(); err != nil {
 		return err
 	}
-	pictures := r.Pictures()
-	encoder := infoEncoder{cuts: storageOf(w.cfg.format) == largeOnce}
-	infos, err := w.admit(r, pictures, &encoder)
+	encoder := infoEncoder{cuts: w.cfg.LargeColumns == largeOnce}
+	infos, err := w.admit(r, &encoder)
 	if err != nil {
 		return err
 	}
@@ -149,7 +146,7 @@ func (w *Writer) Write(r Rows) error {
 		w.err = err
 		return err
 	}
-	for _, p := range pictures {
+	for _, p := range r.Pictures() {
 		if err := w.pictures.Put(p); err != nil {
 			w.err = err
 			return err

@@ -39,8 +39,12 @@ func (l loggedPolicy) Generate(ctx context.Context, p policy.Prompt, sp rollout.
 	l.open.Add(1)
 	defer l.open.Add(-1)
 	from := policy.OriginOf(ctx)
-	c, f, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, l.paused, func() (rollout.Completion, *replies.Full, error) {
-		c, err := l.policy.Generate(ctx, p, sp)
+	c, f, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, l.paused, func(begun []rollout.TokenID, sp rollout.SamplingParams) (rollout.Completion, *replies.Full, error) {
+		prompt := p
+		if begun != nil {
+			prompt = policy.Prompt{Tokens: p.Tokens.Append(begun...), Covers: p.Covers, Exact: true}
+		}
+		c, err := l.policy.Generate(ctx, prompt, sp)
 		return c, fullOf(err), err
 	})
 	if f != nil && err == nil {

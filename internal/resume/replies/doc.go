@@ -6,7 +6,8 @@
 //  1. The log is a cache. A reply that is missing or damaged is asked for again. A damaged
 //     reply is never returned.
 //  2. A reply belongs to its request: the ids and pictures of the prompt and all sampling parameters, the
-//     seed included. Each request of a job has its own seed.
+//     seed included. Each request of a job has its own seed. With [Log].OtherLimits, the reply of another run may have
+//     had another limit of tokens. It is then cut, or continued with a new seed.
 //  3. Each life writes its own file and changes no other. FORMAT.md describes the
 //     files. With [Log].RotateBytes it writes several, and keeps only those of unfinished tasks.
 //  4. The memory that a log needs grows with the number of replies of unfinished tasks. It

@@ -3,6 +3,7 @@ package replies
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"iter"
 	"math"
 
 	"focus/rollout"
@@ -18,7 +19,13 @@ func short(b []byte) uint64 {
 
 // replyKey identifies a generate request.
 func replyKey(prompt rollout.Tokens, sp rollout.SamplingParams) uint64 {
-	b := append(make([]byte, 0, 128), 'g')
+	request, _ := describeRequest(prompt, sp)
+	return short(request)
+}
+
+// describeRequest returns the bytes whose hash is the key of a generate request, and where they have its limit of tokens.
+func describeRequest(prompt rollout.Tokens, sp rollout.SamplingParams) (b []byte, limitAt int) {
+	b = append(make([]byte, 0, 128), 'g')
 	b = appendTokens(b, prompt)
 	for _, v := range []uint64{
 		math.Float64bits(sp.Temperature), math.Float64bits(sp.TopP), uint64(sp.TopK), math.Float64bits(sp.MinP),
@@ -26,6 +33,7 @@ func replyKey(prompt rollout.Tokens, sp rollout.SamplingParams) uint64 {
 	} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
+	limitAt = len(b) - 2*8 // the seed follows the limit
 	for _, id := range sp.StopIDs {
 		b = binary.LittleEndian.AppendUint32(b, uint32(id))
 	}
@@ -36,17 +44,43 @@ func replyKey(prompt rollout.Tokens, sp rollout.SamplingParams) uint64 {
 			b = appendString(b, name)
 		}
 	}
+	wrap := func(letter byte) {
+		wrapped := appendString([]byte{letter}, string(b))
+		limitAt += len(wrapped) - len(b)
+		b = wrapped
+	}
 	if len(sp.StopStrings) > 0 {
-		b = appendString([]byte{'S'}, string(b))
+		wrap('S')
 		for _, stop := range sp.StopStrings {
 			b = appendString(b, stop)
 		}
 	}
 	if sp.MaxRepeated > 0 {
-		b = appendString([]byte{'R'}, string(b))
+		wrap('R')
 		b = binary.LittleEndian.AppendUint64(b, uint64(sp.MaxRepeated))
 	}
-	return short(b)
+	return b, limitAt
+}
+
+// formsOf yields a request, and then the simpler requests whose replies answer it too.
+func formsOf(sp rollout.SamplingParams) iter.Seq[rollout.SamplingParams] {
+	return func(yield func(rollout.SamplingParams) bool) {
+		form := sp
+		if !yield(form) {
+			return
+		}
+		// The caller cuts loops itself, so it can use a reply that was sampled to its end.
+		form.MaxRepeated = 0
+		if sp.MaxRepeated > 0 && !yield(form) {
+			return
+		}
+		// A policy may ignore stop strings, so the reply to the same request without them is an answer too.
+		// The logs of release 0.3.0 have only those.
+		form.StopStrings = nil
+		if len(sp.StopStrings) > 0 {
+			yield(form)
+		}
+	}
 }
 
 // scoresKey identifies a request for the logprobs of ids.

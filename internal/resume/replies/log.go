@@ -34,6 +34,9 @@ type Log struct {
 	SameEnv bool
 	// SameMethods lets the log also answer from the decisions and the values of the other runs.
 	SameMethods bool
+	// OtherLimits lets the log also answer from replies that the other runs have sampled under another limit of tokens.
+	// It has the limits that those runs may have had. The log also tries the window, and every limit up to 4,096.
+	OtherLimits []int
 	// RotateBytes is for a log that no later life reads. A file ends at this size, and is deleted when
 	// all its tasks are finished. Default 0: one file, which stays.
 	RotateBytes int64

@@ -24,7 +24,7 @@ func logOfRun(t *testing.T, run string, others ...string) *replies.Log {
 // ask returns the first id of the reply to a prompt with a picture. The policy would answer with fresh.
 func ask(t *testing.T, log *replies.Log, p rollout.Picture, fresh rollout.TokenID) (rollout.TokenID, error) {
 	prompt := rollout.NewTokens(1).AppendPicture(p, []rollout.TokenID{7}, []rollout.TokenID{7, 7}).Append(2)
-	c, _, err := log.Generate(t.Context(), "task", prompt, rollout.DefaultSampling(), nil, func() (rollout.Completion, *replies.Full, error) {
+	c, _, err := log.Generate(t.Context(), "task", prompt, rollout.DefaultSampling(), nil, func([]rollout.TokenID, rollout.SamplingParams) (rollout.Completion, *replies.Full, error) {
 		_, err := log.Pictures().Read(p.SHA256)
 		return rollout.Completion{Tokens: []rollout.TokenID{fresh}}, nil, err
 	})

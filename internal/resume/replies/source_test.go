@@ -22,7 +22,7 @@ func (l *Log) source(p policy.Policy) source { return source{l, p} }
 
 func (s source) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	from := policy.OriginOf(ctx)
-	c, _, err := s.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, nil, func() (rollout.Completion, *Full, error) {
+	c, _, err := s.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, nil, func([]rollout.TokenID, rollout.SamplingParams) (rollout.Completion, *Full, error) {
 		c, err := s.policy.Generate(ctx, p, sp)
 		return c, nil, err
 	})

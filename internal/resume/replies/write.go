@@ -113,6 +113,13 @@ func (l *Log) flush() {
 	}
 }
 
+// flushFor writes the buffer to the file if an entry is still in it.
+func (l *Log) flushFor(p place) {
+	if l.own != nil && int(p.file) == l.ownAt && p.offset+int64(p.size) > l.written {
+		l.flush()
+	}
+}
+
 func (l *Log) fail(err error) {
 	l.err = fmt.Errorf("write the log of replies: %w", err)
 	close(l.failed)
@@ -124,21 +131,40 @@ func (l *Log) get(n name, kinds ...kind) (kind, []byte, bool) {
 	if !ok || !slices.Contains(kinds, p.kind) {
 		return 0, nil, false
 	}
-	frame := make([]byte, p.size)
-	if _, err := f.ReadAt(frame, p.offset); err != nil {
-		return 0, nil, false
-	}
-	k, got, payload, ok := parseFrame(frame)
-	if !ok || got != n || k != p.kind {
+	payload, ok := readEntry(f, n, p)
+	if !ok {
 		return 0, nil, false
 	}
 	if p.origin == another {
-		l.add(k, n, payload)
+		l.add(p.kind, n, payload)
 		if p.answers() {
 			l.reused.Add(1)
 		}
 	}
-	return k, payload, true
+	return p.kind, payload, true
+}
+
+// peek is get for an entry of any kind that is not counted as used, and not copied.
+func (l *Log) peek(n name) (kind, []byte, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p, ok := l.index[n.task][n.request]
+	if !ok || l.closed {
+		return 0, nil, false
+	}
+	l.flushFor(p)
+	payload, ok := readEntry(l.files[p.file], n, p)
+	return p.kind, payload, ok
+}
+
+// readEntry returns the payload of an entry, unless it is damaged.
+func readEntry(f *os.File, n name, p place) ([]byte, bool) {
+	frame := make([]byte, p.size)
+	if _, err := f.ReadAt(frame, p.offset); err != nil {
+		return nil, false
+	}
+	k, got, payload, ok := parseFrame(frame)
+	return payload, ok && got == n && k == p.kind
 }
 
 // mustDecideAgain reports whether the decision or value of this name is that of another run, and so may be stale.
@@ -156,9 +182,7 @@ func (l *Log) find(n name) (*os.File, place, bool) {
 	if !ok || l.closed || p.ofOtherEnv() && !l.SameEnv {
 		return nil, place{}, false
 	}
-	if l.own != nil && int(p.file) == l.ownAt && p.offset+int64(p.size) > l.written {
-		l.flush()
-	}
+	l.flushFor(p)
 	if p.origin != ours {
 		used := p
 		used.origin = ours
