@@ -14,7 +14,7 @@ import (
 func checkRows(t testing.TB, r Rows) {
 	t.Helper()
 	w := &Writer{trees: map[rollout.TreeID]bool{}}
-	_, err := w.admit(r, nil, new(infoEncoder))
+	_, err := w.admit(r, new(infoEncoder))
 	require.NoError(t, err)
 }
 

@@ -169,6 +169,6 @@ func TestRefusalSaysWhere(t *testing.T) {
 	rows := build(t, branched("a"))
 	rows.Samples[0].TokenIDs[8]++
 	w := &Writer{trees: map[rollout.TreeID]bool{}}
-	_, err := w.admit(rows, nil, new(infoEncoder))
+	_, err := w.admit(rows, new(infoEncoder))
 	require.ErrorContains(t, err, "tree a, rollout a-a, row 0, turn 1: the tokens before the turn are not those that the model saw: the 9 tokens before it have the hash")
 }

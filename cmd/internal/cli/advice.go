@@ -19,6 +19,8 @@ func adviceForFolderOfTraining(err error) string {
 		return "When the disk can be written to again, start the training again to resume it"
 	case wrapsAny(err, dataset.ErrDamaged, dataset.ErrHoldsRun):
 		return "Restore the run, or go on in a new output folder: the trainer's state says which tasks come next"
+	case errors.Is(err, job.ErrOldFormat):
+		return "Go on in a new output folder, with another `out`: the trainer's state says which tasks come next"
 	case errors.Is(err, job.ErrBadRow):
 		return "Go on without such rows with tasks.skip_bad_rows=true, or correct the file and use a new output folder"
 	}
@@ -39,7 +41,7 @@ func advised(err error, dir string, sum job.Summary) error {
 	is := func(target error) bool { return errors.Is(err, target) }
 	_, output := errors.AsType[*job.OutputError](err)
 	switch {
-	case errors.As(err, new(advisedError)): // that of a training, which has no flags
+	case errors.As(err, new(advisedError)): // such as that of a training, which has no flags
 		return err
 	case output && is(syscall.EROFS):
 		return fmt.Errorf("%w; make the folder writable, or %s", err, elsewhere)

@@ -24,7 +24,7 @@ type evalOptions struct {
 	countGiven      bool
 	above           float64
 	by, against     string
-	out             string
+	out, reuse      string
 	asJSON, quiet   bool
 	keepSearch      bool
 	resume          bool
@@ -75,6 +75,7 @@ run with the search of the job, so that these lines compare strategies for colle
 	f.StringVar(&o.against, "against", "", "compare with an earlier result: a `file` that --json made")
 	f.StringVarP(&o.out, "out", "o", "", "keep the rollouts in this `folder`, for focus inspect and for --resume")
 	f.BoolVar(&o.resume, "resume", false, "continue the evaluation in the folder of --out, or start it if there is none")
+	f.StringVar(&o.reuse, "reuse", "", "take replies from the evaluation in this `folder`")
 	f.BoolVar(&o.asJSON, "json", false, "print as JSON, with each task")
 	f.BoolVar(&o.quiet, "quiet", false, "do not show progress")
 	return c
@@ -123,6 +124,9 @@ func runEval(c *cobra.Command, r *job.Registry, file string, o evalOptions) erro
 	evals, err := o.evaluations(r, file, out)
 	if err != nil {
 		return refused(err)
+	}
+	if err := o.checkRules(evals); err != nil {
+		return refused(adviceForOtherRules(err, func(reuse string) string { return reuseCommand(c, out, reuse) }))
 	}
 	stop, ctx, release := signals(c.Context(), c.ErrOrStderr(), evals[0].plan.Config.Run.Drain)
 	defer release()
@@ -177,6 +181,7 @@ func (o evalOptions) evaluations(r *job.Registry, file, out string) ([]*evaluati
 		if err := o.checkOut(e.dir); err != nil {
 			return nil, err
 		}
+		e.reuse = o.reuseOf(i)
 		evals[i] = e
 	}
 	return evals, nil

@@ -24,6 +24,8 @@ type evaluation struct {
 	all     []listedTask
 	// model is the folder of the checkpoint. It is empty for the policy of the job.
 	model, dir string
+	// reuse is the folder of the run whose replies are used again, or empty.
+	reuse string
 	// played describes what was played.
 	played string
 	// hasOwnTasks says that the job can train on some of the tasks.
@@ -39,7 +41,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, show *progr
 		e.plan.Notice = show.w
 	}
 	var live *job.Live
-	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Resume: o.resume, Stop: stop, Evaluates: true, Report: show.report, Opened: func(l *job.Live) error {
+	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Resume: o.resume, Reuse: e.reuse, Stop: stop, Evaluates: true, Report: show.report, Opened: func(l *job.Live) error {
 		live = l
 		e.all = listTasks(l, o.by)
 		if o.by != "" && !slices.ContainsFunc(e.all, func(t listedTask) bool { return t.Difficulty != "" }) {

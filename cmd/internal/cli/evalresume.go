@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 
 	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job"
@@ -31,6 +32,39 @@ func (o evalOptions) checkResume() error {
 		return fmt.Errorf("resume %s: the evaluation was started with another number of --model. Name the same models, or choose another folder with --out", o.out)
 	}
 	return nil
+}
+
+// checkRules refuses to resume an unfinished evaluation that a release with other rules has begun. That holds also if
+// the runs of some models are complete, because they could not be compared with the others.
+func (o evalOptions) checkRules(evals []*evaluation) error {
+	if !slices.ContainsFunc(evals, func(e *evaluation) bool { return !rundir.IsComplete(e.dir) }) {
+		return nil
+	}
+	for _, e := range evals {
+		err := job.CheckRules(e.dir)
+		if other, ok := errors.AsType[*job.OtherRulesError](err); ok && len(evals) > 1 {
+			other.Dir = o.out
+			if other.Replies != "" {
+				other.Replies = filepath.Dir(other.Replies)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reuseOf returns the run whose replies the model with an index uses again, or "".
+func (o evalOptions) reuseOf(model int) string {
+	if o.reuse == "" || len(o.models) <= 1 {
+		return o.reuse
+	}
+	dir := filepath.Join(o.reuse, strconv.Itoa(model+1))
+	if model > 0 && !job.HasReplies(dir) {
+		return "" // the evaluation has stopped before this model
+	}
+	return dir
 }
 
 // checkOut refuses a folder that cannot take the run of one model.

@@ -34,7 +34,8 @@ finish. Press it again to stop at once. SIGTERM does the same.
 
 With --resume, the same command continues a run that was stopped, gave up or was killed. Tasks
 that are in its files do not run again, and the model is not asked again for replies that it
-gave before. If there is no run yet, it starts one.
+gave before. If there is no run yet, it starts one. An unfinished run of a release with other
+rules is refused, with the command that reuses its replies.
 
 With --reuse, a new run takes its replies from another one, for example to try another reward or
 another parser. The model is only asked for replies that the other run does not have.
@@ -141,6 +142,7 @@ func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
 	if err == nil && !opened {
 		fmt.Fprintf(c.ErrOrStderr(), "%s is complete: there is nothing to resume\n", dir)
 	}
+	err = adviceForOtherRules(err, func(reuse string) string { return reuseCommand(c, dir, reuse) })
 	sum.ResumeHelps = resumeHelps(sum, err)
 	sum.KeepsHistory = gjson.GetBytes(plan.JSON, "policy.history").String() == "keep"
 	if sum.Dir != "" {

@@ -139,6 +139,7 @@ func (p pythonRun) playIn(ctx context.Context, plan *job.Plan, dir string) error
 			p.events.note(l.name + ": " + l.text)
 		}
 	}
+	err = adviceForOtherRules(err, func(reuse string) string { return reuseArguments(dir, reuse) })
 	sum.ResumeHelps = resumeHelps(sum, err)
 	return outcome(ctx, dir, sum, brokenAdviceForPlay(dir).addTo(err))
 }

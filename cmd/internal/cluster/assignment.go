@@ -27,8 +27,7 @@ type Assignment struct {
 	Driven  bool
 	// NoValue says that the owner has left out the value model, as an evaluation does.
 	NoValue bool
-	// Rules and Trainer are copied from the coordinator's [job.Plan].
-	Rules   int
+	// Trainer is copied from the coordinator's [job.Plan].
 	Trainer string
 	// WorkDir is the working directory of the owner.
 	WorkDir string
@@ -36,7 +35,7 @@ type Assignment struct {
 
 func assignmentOf(l *job.Live, m python.Machine) (a Assignment, err error) {
 	p := l.Plan
-	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Rules: p.Rules, Trainer: p.Trainer}
+	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Trainer: p.Trainer}
 	a.Part, err = l.Part()
 	if err != nil {
 		return a, err
@@ -112,7 +111,6 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	p.Policy = at.Policy
 	p.Notice = at.Notice
 	p.Warnings.Forward(at.Warnings)
-	p.Rules = a.Rules
 	p.Trainer = a.Trainer
 	if a.NoValue {
 		p.Config.Value = config.Section{}

@@ -77,7 +77,10 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 	old, err := rundir.Read(dir)
 	if err == nil {
 		err = l.kept.read(dir, old)
-		return cmp.Or(l.checkResume(dir, old), err)
+		if err := cmp.Or(l.checkResume(dir, old), err); err != nil {
+			return err
+		}
+		return l.restamp(dir, old)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -88,7 +91,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 		Config: p.JSON, Policy: l.Model.Can.Description, Parser: l.Parser, Tasks: l.Schedule.Planned, TasksSHA256: l.Sources.fingerprint(),
 		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.Sources.solvedHash(), Warnings: l.firstWarnings(ctx), Version: Version(), Teachers: l.teachers.described,
 	}
-	f.Rules = p.Rules
+	f.Rules = rundir.Rules
 	f.Predecessors = p.predecessors
 	f.RootWeights = l.Sources.rootWeights(p.rootWeights)
 	if p.reused != nil {
@@ -115,6 +118,6 @@ func (l *Live) metadata() (dataset.Metadata, error) {
 	return dataset.Metadata{
 		RunID: p.RunID(), Config: p.JSON, Strategy: l.Algorithm.Strategy.Name, StrategyParams: strategy,
 		TokenizerSHA256: l.Model.Can.Description.TokenizerHash, TemplateSHA256: l.Model.Can.Description.TemplateHash, Model: l.Model.Can.Description.Model,
-		Estimator: cmp.Or(l.Algorithm.Estimate.ID, p.Config.Credit.Kind), EstimatorParams: params,
+		Estimator: cmp.Or(l.Algorithm.Estimate.ID, p.Config.Credit.Kind), EstimatorParams: params, Rules: rundir.Rules,
 	}, nil
 }

@@ -25,7 +25,7 @@
 //  2. A run can be resumed after every end, also after a kill between any two writes.
 //     Groups in the manifest are not played again. The others are, and the log of replies
 //     answers what was answered before, so the rows and the counts are those of a run
-//     that was never stopped.
+//     that was never stopped. Only a training is resumed under other rules than it began with.
 //  3. A resumed run has the same values in use as before, however its keys are written. If a value
 //     cannot be known, the keys must be written in the same way.
 //  4. The package knows the description of each [Kind], and the abilities of what it builds. By name it

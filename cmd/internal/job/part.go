@@ -31,6 +31,8 @@ type Part struct {
 	// Code and Header describe the Python files and the policy that a worker must have.
 	Code   map[string]string
 	Header replies.Header
+	// OtherLimits is for the worker's log; see [replies.Log].OtherLimits.
+	OtherLimits []int
 	// Absent describes the policy, as JSON, if the job has no server and plays only from the replies of another run.
 	Absent []byte
 	// Expansions has the token ids of images for a job that has no server to ask for them.
@@ -63,6 +65,7 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 func (l *Live) Part() (a Part, err error) {
 	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Model.Policy)}
 	a.RootWeights = l.Sources.rootWeights(l.Plan.rootWeights)
+	a.OtherLimits = l.store.otherLimits()
 	a.Unchecked = l.sandboxes.Unchecked()
 	for _, s := range l.Sources {
 		a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}
@@ -160,6 +163,7 @@ func (a Part) Begin(ctx context.Context, l *Live, dir string, limit rundir.SizeL
 	}
 	log.RotateBytes = limit.Replies()
 	log.Exported = true
+	log.OtherLimits = a.OtherLimits
 	printed := secret.Log(ctx, rundir.Printed(filepath.Dir(dir), limit))
 	l.python.LogTo(printed)
 	l.closers.addForLast(printed.Close)

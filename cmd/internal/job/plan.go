@@ -41,9 +41,6 @@ type Plan struct {
 	ForcesFolds bool
 	// PictureFolder is the default of tasks.picture_folder. Empty means the folder of the dataset's file.
 	PictureFolder string
-	// Rules numbers the defaults that decide prompts and rewards. It is [rundir.Rules], and can be lower if an earlier
-	// release began the run that is resumed or reused.
-	Rules int
 	// Source is the name of the source that this plan describes, if the plan comes from [Plan.Sources] of a mixture.
 	// Otherwise it is empty.
 	Source string
@@ -143,7 +140,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Rules: rundir.Rules, Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
+	p := &Plan{Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
 	ambiguous := r.findBeside(doc, dir)
 	misread := doc.Misread("policy.path") // the replies of the policy scripted
 	if err := doc.Decode(&p.Config); err != nil {

@@ -13,7 +13,7 @@ import (
 
 // StartOverAfter lets a new run take the model's replies from the unfinished run in dir, which must have the same
 // parent folder. The user has not asked for these replies. So, unlike with [Plan.Reuse], an old run that does not fit
-// the job is left out without an error, and the job does not take over the rules of an older release.
+// the job is left out without an error.
 func (p *Plan) StartOverAfter(dir string) error {
 	old, err := rundir.Read(dir)
 	if err != nil {
@@ -53,8 +53,10 @@ func (st *runStore) choosePredecessors(out string, sources Sources) {
 	if obstacle != nil {
 		text += fmt.Sprintf("It takes no replies from %s, because %v. ", last, obstacle)
 	}
-	text += fmt.Sprintf("To resume the unfinished run instead, pass out=%q with the job that began it", last)
-	st.plan.Warnings.Warn(notice.RunUnfinished, text)
+	if CheckRules(last) == nil {
+		text += fmt.Sprintf("To resume the unfinished run instead, pass out=%q with the job that began it", last)
+	}
+	st.plan.Warnings.Warn(notice.RunUnfinished, strings.TrimSuffix(text, ". "))
 }
 
 // checkPredecessor says why the job cannot take the replies of the run in dir. It returns nil if it can.
@@ -65,10 +67,6 @@ func (st *runStore) checkPredecessor(dir string, sources Sources) error {
 	old, err := rundir.Read(dir)
 	if err != nil {
 		return err
-	}
-	// The rules of a release decide the prompts, and also the arithmetic of the local engine.
-	if old.Rules != st.plan.Rules {
-		return errors.New("that run has the rules of another release")
 	}
 	// A log of replies names only the weights with which its run began.
 	if updated, err := rundir.ReadWeights(dir); err != nil || updated.Version != "" || old.Driven {

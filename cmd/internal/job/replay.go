@@ -19,7 +19,7 @@ import (
 )
 
 // errOtherPrompt ends a replayed rollout that sends a prompt to which the run has no logged reply.
-var errOtherPrompt = errors.New("the run has no reply to this prompt: the environment gives another answer than in the run, or a part of replies/ is lost")
+var errOtherPrompt = errors.New("the run has no reply to this prompt: the environment gives another answer than in the run, a part of replies/ is lost, or the run is from a release with other rules")
 
 // PlanReplay returns the job of the run in dir, to play rollouts again with [Live.Replay]. The model
 // is not needed.
@@ -39,7 +39,6 @@ func PlanReplay(r *Registry, dir string, set ...string) (*Plan, error) {
 		return nil, err
 	}
 	p.reused.replay = true
-	p.Rules = p.reused.run.Rules
 	p.rootWeights = p.reused.run.RootWeights
 	// Failed rollouts are shown too, so the job neither gives up nor waits for a server.
 	p.Config.Run.GiveUpAfter = -1

@@ -24,12 +24,15 @@ import (
 // MayChange reports whether a key may have another value when the run is resumed. The dataset may
 // have moved too, because the hash of its tasks says whether they are the same.
 func (p *Plan) MayChange(key string) bool {
+	if p.AnyCredit && key == "credit" {
+		return true // an evaluation chooses its own estimator, and another release may have chosen another one
+	}
 	return p.Mode.mayChangeOnResume(key) || config.Free(p.Config, key, p.registry.sections())
 }
 
-// Resume prepares the plan to continue the run in dir. It refuses another job. If the run is
-// complete, it returns its summary and there is nothing to do. Without a run in dir it does
-// nothing, and the plan starts one.
+// Resume prepares the plan to continue the run in dir. It refuses another job, and an unfinished run with
+// other rules, unless it is a training. If the run is complete, it returns its summary and there is nothing to do.
+// Without a run in dir it does nothing, and the plan starts one.
 func (p *Plan) Resume(dir string) (*Summary, error) {
 	if rundir.Running(dir) {
 		return nil, fmt.Errorf("output %s: %w", dir, rundir.ErrBusy)
@@ -45,21 +48,27 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if old.Driven != p.Driven() {
 		return nil, fmt.Errorf("resume %s: a run that a trainer has started can only be continued by a trainer, and no other run can", dir)
 	}
+	if err := CheckRules(dir); err != nil && !old.Driven && !rundir.IsComplete(dir) {
+		return nil, err
+	}
 	if changed := p.changesSince(old.Config, p.Sources(), p.mayChangeAtResume); len(changed) > 0 {
-		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run", dir, strings.Join(changed, "; "))
+		fix := "Use the job of the run"
+		if old.Driven {
+			fix += ", or go on from the trainer's state in a new output folder"
+		}
+		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. %s", dir, strings.Join(changed, "; "), fix)
 	}
 	otherOnError := p.sameOnError(dir, old)
 	// All training sequences of a run store the same job and the same run id, so a resumed run keeps the job that it
 	// began with.
 	p.JSON = old.Config
 	p.resumed = dir
-	p.Rules = old.Rules
 	p.predecessors = old.Predecessors
 	// The weights are not computed again, because a search that asks a service could grow another made-up tree.
 	p.rootWeights = old.RootWeights
 	// The run of a trainer is never complete, because the trainer can ask for more.
 	if old.Driven {
-		return nil, p.reuseAgain(dir, old)
+		return nil, p.keepTrainingFolder(dir, old)
 	}
 	run, err := dataset.Read(dir)
 	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest

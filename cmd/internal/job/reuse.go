@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -27,6 +26,8 @@ import (
 type reused struct {
 	dir string
 	run rundir.File
+	// before has the runs that it has reused itself, if it is unfinished.
+	before []string
 	// header describes the policy of its replies.
 	header replies.Header
 	// news says why this job can need replies that the run does not have.
@@ -50,10 +51,8 @@ func (p *Plan) Reuse(dir, out string) error {
 	if old.Driven {
 		return fmt.Errorf("reuse %s: %w", dir, errNoReplies)
 	}
-	if a, err := os.Stat(dir); err == nil {
-		if b, err := os.Stat(out); err == nil && os.SameFile(a, b) {
-			return &OutputError{fmt.Errorf("reuse %s: the new run needs another folder", dir)}
-		}
+	if isSameFolder(dir, out) {
+		return &OutputError{fmt.Errorf("reuse %s: the new run needs another folder", dir)}
 	}
 	if rundir.Running(dir) {
 		return fmt.Errorf("reuse %s: the run is not finished: wait for its end, or stop it", dir)
@@ -61,6 +60,9 @@ func (p *Plan) Reuse(dir, out string) error {
 	r := &reused{dir: dir, run: old}
 	if r.header, err = replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err != nil {
 		return fmt.Errorf("reuse %s: the run has no replies to use: %w", dir, err)
+	}
+	if !rundir.IsComplete(dir) {
+		r.before = slices.DeleteFunc(reusedBefore(old), func(run string) bool { return isSameFolder(run, out) })
 	}
 	p.reused = r
 	return nil
@@ -177,6 +179,9 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 		text = "the model is asked for the replies that are missing there: " + strings.Join(r.news, "; ")
 	} else if missing != nil {
 		text += ", so it starts without a server"
+	}
+	if r.run.Rules != rundir.Rules {
+		text += ". That run is from a release with other rules, so a prompt that has changed, or a reply that an old default has cut, needs the model"
 	}
 	_, err := fmt.Fprintf(notice, "reuse %s: %s\n", r.dir, text)
 	return err

@@ -63,18 +63,14 @@ func (st *runStore) continueLog(dir string) (*replies.Log, error) {
 
 func (st *runStore) openLogWith(dir string, open func(string, replies.Header, ...string) (*replies.Log, error)) (*replies.Log, error) {
 	var older []string
-	for _, run := range st.predecessors {
+	for _, run := range st.otherRuns() {
 		older = append(older, filepath.Join(run, rundir.RepliesName))
-	}
-	// If two logs have a reply to a request, the later log in this list wins. So the run that the user has named for
-	// reuse comes last.
-	if r := st.plan.reused; r != nil {
-		older = append(older, filepath.Join(r.dir, rundir.RepliesName))
 	}
 	log, err := open(filepath.Join(dir, rundir.RepliesName), engine.HeaderOf(st.model.Policy), older...)
 	if err != nil {
 		return nil, err
 	}
+	log.OtherLimits = st.otherLimits()
 	log.SameMethods = st.plan.reusesDecisions()
 	if st.plan.Driven() {
 		log.RotateBytes = st.plan.Config.Output.SizeLimit().Replies()

@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/resume/replies"
 	"focus/policy"
 )
 
@@ -41,17 +43,22 @@ func TestAStoreContinuesATrainingOnlyWithItsTokenizer(t *testing.T) {
 	require.Equal(t, "base", st.model.Can.Description.Model)
 }
 
-func TestAStoreTakesNoRepliesFromARunWithOtherRules(t *testing.T) {
+func TestAStoreTakesRepliesFromARunWithOtherRules(t *testing.T) {
 	runs := t.TempDir()
-	old, err := rundir.Lock(filepath.Join(runs, "old"))
-	require.NoError(t, err)
-	require.NoError(t, rundir.File{Rules: rundir.Rules - 1, Config: []byte("{}")}.Write(nil, filepath.Join(runs, "old")))
-	require.NoError(t, old.Close())
-
+	old := filepath.Join(runs, "old")
 	st := runStore{plan: parsed(t), model: scriptedModel()}
-	require.NoError(t, st.plan.StartOverAfter(filepath.Join(runs, "old")))
+	lock, err := rundir.Lock(old)
+	require.NoError(t, err)
+	require.NoError(t, rundir.File{Rules: rundir.Rules - 1, Config: st.plan.JSON}.Write(nil, old))
+	require.NoError(t, lock.Close())
+	log, err := replies.Open(filepath.Join(old, rundir.RepliesName), engine.HeaderOf(st.model.Policy))
+	require.NoError(t, err)
+	log.Teach("task", nil, nil)
+	require.NoError(t, log.Close())
+
+	require.NoError(t, st.plan.StartOverAfter(old))
 	st.choosePredecessors(filepath.Join(runs, "new"), nil)
-	require.Empty(t, st.predecessors)
+	require.Equal(t, []string{old}, st.predecessors)
 	require.Len(t, st.plan.Warnings.Texts(), 1)
-	require.Contains(t, st.plan.Warnings.Texts()[0], "that run has the rules of another release")
+	require.NotContains(t, st.plan.Warnings.Texts()[0], "To resume", "that would be refused")
 }

@@ -19,6 +19,7 @@ import (
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 
@@ -27,6 +28,8 @@ const stateFormat = 1
 // State is what a trainer's checkpoint keeps of its job.
 type State struct {
 	Format int `json:"format"`
+	// Rules is the stamp of the rules under which the training has run so far; see [rundir.Rules].
+	Rules int `json:"rules,omitempty"`
 	// Tasks is a hash of the tasks and their order. Those before Position were delivered or taught nothing,
 	// except Pending: source, row and epoch.
 	Tasks    string   `json:"tasks"`
@@ -59,7 +62,7 @@ func (s *Session) State() (State, error) {
 	}
 	at := s.schedule
 	st := State{
-		Format: stateFormat, Tasks: s.run.TasksHash, Position: at.position, Pending: [][3]int{},
+		Format: stateFormat, Rules: rundir.Rules, Tasks: s.run.TasksHash, Position: at.position, Pending: [][3]int{},
 		Life: s.life.Number, Updates: at.updates, Weights: s.weights.Weights,
 		Memory: at.memory.entries(), Last: s.lastTree, Known: at.starts.Clone(), Shared: at.shared.saved(),
 	}
@@ -89,6 +92,9 @@ func (s *Session) Restore(ctx context.Context, st State) error {
 	at, err := s.scheduleAt(st)
 	if err != nil {
 		return fmt.Errorf("load the state: %w", err)
+	}
+	if st.Rules != rundir.Rules {
+		s.run.Plan.Warnings.Warn(notice.RulesChanged, job.RulesChanged)
 	}
 	s.change(func() {
 		if s.weights.moving {

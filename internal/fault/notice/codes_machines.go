@@ -77,6 +77,9 @@ var (
 	ShardsMissing = define("shards-missing",
 		"Somebody has deleted shards of a training, which goes on without them.",
 		"Set `output.max_mib` instead. It deletes their images too.")
+	RulesChanged = define("rules-changed",
+		"Another release began this training, which goes on under the rules of this one.",
+		"Read the changelog. To bring an old default back, set its key and use a new output folder.")
 	RepliesLost = define("replies-lost",
 		"Logged replies are damaged or gone, so the model is asked again.",
 		"If a reused run was moved, name its new place with `--reuse`. Otherwise check the disk.")

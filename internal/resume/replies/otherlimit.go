@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"iter"
 	"os"
 
 	"focus/internal/turn/content"
@@ -36,7 +35,7 @@ func (l *Log) findUnderOtherLimit(task uint64, prompt rollout.Tokens, sp rollout
 	if len(unused) == 0 {
 		return underOtherLimit{}, false
 	}
-	for limits := range l.limitsToTry(prompt) {
+	for limits := range l.limitsToTry {
 		for form := range formsOf(sp) {
 			request, at := describeRequest(prompt, form)
 			for _, limit := range limits {
@@ -51,17 +50,16 @@ func (l *Log) findUnderOtherLimit(task uint64, prompt rollout.Tokens, sp rollout
 }
 
 // limitsToTry yields lists of limits, the likely ones first.
-func (l *Log) limitsToTry(prompt rollout.Tokens) iter.Seq[[]int] {
-	return func(yield func([]int) bool) {
-		if !yield(l.OtherLimits) || !yield([]int{l.header.Window, l.header.Window - prompt.Len()}) {
-			return
-		}
-		all := make([]int, searchedLimits)
-		for i := range all {
-			all[i] = searchedLimits - i
-		}
-		yield(all)
+func (l *Log) limitsToTry(yield func([]int) bool) {
+	// A request has one of these two if nobody has chosen a limit.
+	if !yield([]int{l.header.Window, rollout.AssumedWindow}) || !yield(l.OtherLimits) {
+		return
 	}
+	all := make([]int, searchedLimits)
+	for i := range all {
+		all[i] = searchedLimits - i
+	}
+	yield(all)
 }
 
 // unusedAnswers returns the requests of a task that only another run has asked. It is empty without [Log].OtherLimits.

@@ -205,6 +205,7 @@ class SourceFacts(TypedDict):
 # cmd/internal/training.State, which Go writes.
 class State(TypedDict):
     format: int
+    rules: NotRequired[int]
     tasks: str
     position: int
     pending: list[list[int]] | None

@@ -95,6 +95,12 @@ func ReadBookmark(dir string) replies.Bookmark {
 	return stored.RepliesFrom
 }
 
+// IsComplete reports whether dir has a run that has ended with all its groups.
+func IsComplete(dir string) bool {
+	run, err := dataset.Read(dir)
+	return err == nil && run.Manifest.State == dataset.StateComplete
+}
+
 // Write writes one group. The manifest that lists it also counts it.
 func (f *Files) Write(rows dataset.Rows, count tally.Tally) error {
 	// The writer can write the manifest during this call, so the counts must have the group before it.

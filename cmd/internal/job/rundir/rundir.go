@@ -26,11 +26,11 @@ const (
 	printedName  = "python.log"
 )
 
-// Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
-// those that it began with.
-const Rules = 8
+// Rules is the stamp of the rules that decide what the model is asked, and what its replies are worth. Raise it once in
+// a release that changes the rows of an unchanged job. No code keeps the behaviour of an older stamp.
+const Rules = 9
 
-// File is run.json. It describes the run and is written once.
+// File is run.json. It describes the run. It is written once, and again when a training goes on under other rules.
 type File struct {
 	FormatVersion int                `json:"format_version"`
 	RunID         rollout.RunID      `json:"run_id"`
@@ -57,7 +57,7 @@ type File struct {
 	Code     map[string]string `json:"code_sha256,omitempty"`
 	Warnings []string          `json:"warnings,omitempty"`
 	Version  string            `json:"focus_version"`
-	// Rules is the constant [Rules] of the program that began the run, or 0.
+	// Rules is the constant [Rules] of the program that began the run, or 0. A training has that of its last start.
 	Rules int `json:"rules,omitempty"`
 	// RootWeights has an entry for each source that had tasks at the start.
 	RootWeights map[string]RootWeight `json:"root_weights,omitzero"`
