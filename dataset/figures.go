@@ -92,6 +92,9 @@ func (v *TreeView) measure() {
 	nodes := make([]figures.Node, len(v.Nodes))
 	for i, n := range v.Nodes {
 		nodes[i] = figures.Node{ID: n.Node, Parent: n.Parent, Reward: n.Reward, Apart: n.Apart, Hinted: n.Hinted}
+		if n.Lot != nil {
+			nodes[i].Lot = figures.Lot{Chance: n.Lot.Chance, Earned: n.Lot.Earned}
+		}
 	}
 	values := figures.Values(nodes)
 	for _, n := range v.Nodes {

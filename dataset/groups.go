@@ -22,12 +22,22 @@ type GroupLine struct {
 	Rewards []*float64 `json:"rewards"`
 	// Apart has the positions in Rewards that a mean leaves out: hinted rollouts, and branches that are compared apart.
 	Apart []int `json:"apart,omitempty"`
+	// Lots has the rollouts that have met a lot of the search, by their positions in Rewards.
+	Lots map[int]LotShare `json:"lots,omitempty"`
 	// Failed counts the rollouts that the infrastructure ended.
 	Failed int `json:"failed"`
 	// Truncated counts the rollouts that a limit ended, or that have a cut reply.
 	Truncated int `json:"truncated,omitempty"`
 	// SampledTokens counts a shared turn once, and includes folds and value probes.
 	SampledTokens int `json:"sampled_tokens"`
+}
+
+// LotShare says how a rollout that has met a lot counts in the means of its group.
+type LotShare struct {
+	// Reward is [Info].EstimatedReward.
+	Reward float64 `json:"estimated_reward"`
+	// Weight is the number of rollouts for which its success counts. It is 0 for a stopped path.
+	Weight float64 `json:"weight"`
 }
 
 // Groups iterates over the groups of all shards in the manifest except the first skip ones, file by
@@ -110,6 +120,12 @@ func (g *groupLines) sample(s *Sample) {
 	}
 	if role := s.role(); role != figures.Counted && role != figures.Unscored {
 		l.Apart = append(l.Apart, len(l.Rewards))
+	}
+	if estimated := s.Info.EstimatedReward; estimated != nil {
+		if l.Lots == nil {
+			l.Lots = map[int]LotShare{}
+		}
+		l.Lots[len(l.Rewards)] = LotShare{*estimated, float64(oneIf(s.StopReason != rollout.StopLot)) + s.standsFor()}
 	}
 	l.Rewards = append(l.Rewards, s.RolloutReward())
 	l.Truncated += oneIf(s.Truncated)

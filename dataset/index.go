@@ -96,6 +96,8 @@ type Entry struct {
 	// ForStopped is what the rollout adds to a sum of rewards for the paths that a lot has stopped in its place. It is
 	// [Info].EstimatedReward minus Reward.
 	ForStopped float64
+	// StandsFor is the number of those paths. A success counts for them too.
+	StandsFor float64
 	// AgentsScored says that its agents have rewards of their own, which its rows have.
 	AgentsScored bool
 	// Credited says that there is an advantage. Advantage is that of the last turn.

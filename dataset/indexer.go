@@ -132,6 +132,7 @@ func (b *indexer) begin(batch int, s *Sample) {
 	}
 	if estimated := s.Info.EstimatedReward; estimated != nil {
 		e.ForStopped = *estimated - e.Reward
+		e.StandsFor = s.standsFor()
 	}
 	if t := &b.Trees[e.Tree]; e.measures() {
 		t.Scored, t.Reward = t.Scored+1, t.Reward+e.Reward+e.ForStopped

@@ -69,8 +69,10 @@ type Info struct {
 	// Estimate is what a value model in Python has said of the finished rollout.
 	Estimate *float64 `json:"estimate,omitempty"`
 	// EstimatedReward takes the place of the reward in a mean, if the rollout has met a lot of its search. What it has
-	// earned after a lot is divided by the chance of that lot.
+	// earned after a lot is multiplied by the weight of that lot.
 	EstimatedReward *float64 `json:"estimated_reward,omitempty"`
+	// Lots has the lots that the rollout has survived, in their order.
+	Lots []LotInfo `json:"lots,omitempty"`
 	// CreditState is the JSON of what the search and a credit in Python keep for the task after this group. Only its
 	// first row has it.
 	CreditState string `json:"credit_state,omitempty"`

@@ -149,6 +149,7 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	s.Info.Hinted = r.end.State.Hint != nil
 	s.Info.Estimate = r.end.Estimate
 	s.Info.EstimatedReward = r.end.EstimatedReward
+	s.Info.Lots = r.end.Lots
 	if r.end.Probe {
 		s.Kind = KindProbe
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 
@@ -20,6 +21,9 @@ type SourceLine struct {
 	Positive   int     `json:"positive"`
 	MeanReward float64 `json:"mean_reward"`
 	Successes  int     `json:"successes"`
+
+	// forStopped is what the successes add to their count for the paths that lots have stopped.
+	forStopped float64
 }
 
 // sourceLines has the statistics of each source of a mixture, by its name.
@@ -49,6 +53,7 @@ func (lines sourceLines) sorted() []SourceLine {
 	for _, l := range lines {
 		line := *l
 		line.MeanReward /= float64(max(1, l.Scored))
+		line.Successes = figures.Successes(l.Successes, l.forStopped, l.Scored)
 		out = append(out, line)
 	}
 	slices.SortFunc(out, func(a, b SourceLine) int { return cmp.Compare(a.Name, b.Name) })
@@ -64,6 +69,7 @@ func (l *SourceLine) add(e *Entry) {
 		l.Scored++
 		l.Positive += oneIf(e.Positive())
 		l.Successes += oneIf(e.Success())
+		l.forStopped += e.successesForStopped()
 		l.MeanReward += e.Reward + e.ForStopped
 	}
 }
@@ -121,6 +127,8 @@ func (l *TaskLine) pool(g TaskLine) {
 	l.Rollouts += g.Rollouts
 	l.Scored += g.Scored
 	l.Positive += g.Positive
+	l.PositiveForStopped += g.PositiveForStopped
+	l.HasLots = l.HasLots || g.HasLots
 	l.SampledTokens += g.SampledTokens
 	l.ZeroSpread = l.ZeroSpread && g.ZeroSpread
 }

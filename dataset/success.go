@@ -28,6 +28,6 @@ func (p *Part) markSuccesses() {
 	above := p.solvedAbove()
 	for i := range p.Rollouts {
 		e := &p.Rollouts[i]
-		e.success = e.Scored && e.Reward > above
+		e.success = e.IsAbove(above)
 	}
 }

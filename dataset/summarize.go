@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 
@@ -39,6 +40,8 @@ type summarizer struct {
 	tasks   map[taskHash]struct{}
 	parts   int
 	rewards float64
+	// forStopped is what the successes add to their count for the paths that lots have stopped.
+	forStopped float64
 	// turns is the sum over the rollouts that have rows, and withRows counts these.
 	turns, withRows int
 }
@@ -106,6 +109,7 @@ func (s *summarizer) addRollout(p *Part, e *Entry) {
 		out.Scored++
 		out.Positive += oneIf(e.Positive())
 		out.Successes += oneIf(e.Success())
+		s.forStopped += e.successesForStopped()
 		s.rewards += e.Reward + e.ForStopped
 	}
 	if e.ID == "" && len(s.query.terms) == 0 || !s.query.Match(p, e) {
@@ -120,6 +124,7 @@ func (s *summarizer) addRollout(p *Part, e *Entry) {
 func (s *summarizer) summary() Summary {
 	out := s.out
 	out.Sources = s.sources.sorted()
+	out.Successes = figures.Successes(out.Successes, s.forStopped, out.Scored)
 	if out.Scored > 0 {
 		out.MeanReward = s.rewards / float64(out.Scored)
 	}

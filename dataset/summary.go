@@ -42,7 +42,8 @@ type Summary struct {
 	Scored     int     `json:"scored"`
 	Positive   int     `json:"positive"`
 	MeanReward float64 `json:"mean_reward"`
-	// Successes counts those of Scored with a reward above SolvedAbove; see [Metadata.SolvedAbove].
+	// Successes counts those of Scored with a reward above SolvedAbove; see [Metadata.SolvedAbove]. If lots have
+	// stopped paths, it is an estimate in which each survivor counts for them too.
 	Successes   int     `json:"successes"`
 	SolvedAbove float64 `json:"solved_above"`
 	// LeftOut counts the rollouts that are not in Scored: without_reward, hinted, probes and apart.
@@ -158,8 +159,8 @@ func (s Summary) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "unused     %d more tokens in background summaries\n", s.UnusedSummaryTokens)
 	}
 	if s.Scored > 0 {
-		fmt.Fprintf(&b, "reward     mean %.3f; above %g: %d of %d scored (%.1f %%)\n",
-			s.MeanReward, s.SolvedAbove, s.Successes, s.Scored, 100*float64(s.Successes)/float64(s.Scored))
+		fmt.Fprintf(&b, "reward     mean %.3f; above %g: %d of %d scored (%.1f %%)%s\n",
+			s.MeanReward, s.SolvedAbove, s.Successes, s.Scored, 100*float64(s.Successes)/float64(s.Scored), figures.EstimateRemark(s.Stops[rollout.StopLot]))
 		fmt.Fprintf(&b, "groups     %d of %d with zero variance: all their rollouts have the same reward, so they give no gradient\n", s.NoSpread, s.Tasks)
 	}
 	s.writeLeftOut(&b)

@@ -23,6 +23,10 @@ type TaskLine struct {
 	Rollouts int `json:"rollouts"`
 	Scored   int `json:"scored"`
 	Positive int `json:"positive"`
+	// PositiveForStopped is the number of stopped paths for which those of Positive stand. HasLots says that the search
+	// has drawn lots.
+	PositiveForStopped float64 `json:"positive_for_stopped,omitempty"`
+	HasLots            bool    `json:"has_lots,omitempty"`
 	// Mean is the mean reward, or null if there is no reward.
 	Mean       *float64 `json:"mean_reward"`
 	ZeroSpread bool     `json:"zero_spread"`
@@ -58,9 +62,8 @@ func Tasks(parts []*Part, q Query) []TaskLine {
 				l.Mean = new(float64)
 			}
 			*l.Mean += e.Reward + e.ForStopped
-			if e.Positive() {
-				l.Positive++
-			}
+			l.HasLots = l.HasLots || e.HasLot()
+			l.countIfAbove(e, 0)
 		}
 		for i := range lines {
 			if l := &lines[i]; selected[i] {
@@ -81,20 +84,29 @@ func Tasks(parts []*Part, q Query) []TaskLine {
 // Above returns a line of [Tasks] in which Positive, and so pass@k, counts the rewards above a
 // threshold instead of those above 0.
 func (l TaskLine) Above(threshold float64) TaskLine {
-	l.Positive = 0
+	l.Positive, l.PositiveForStopped = 0, 0
 	for _, i := range l.Members {
-		e := &l.Part.Rollouts[i]
-		l.Positive += oneIf(e.measures() && e.Reward > threshold)
+		l.countIfAbove(&l.Part.Rollouts[i], threshold)
 	}
 	return l
 }
 
+func (l *TaskLine) countIfAbove(e *Entry, threshold float64) {
+	if e.measures() && e.IsAbove(threshold) {
+		l.Positive++
+		l.PositiveForStopped += e.StandsFor
+	}
+}
+
 // PassAt estimates the probability that at least one of k rollouts of the task has a reward above 0,
 // as in the Codex paper (arXiv:2107.03374): 1 - C(n-c, k)/C(n, k), with c of n scored rollouts above
-// 0. It returns false if there are fewer than k.
+// 0. It returns false if there are fewer than k. With lots, only pass@1 has an estimate, which can exceed 1.
 func (l TaskLine) PassAt(k int) (float64, bool) {
 	if k < 1 || l.Scored < k {
 		return 0, false
+	}
+	if l.HasLots {
+		return (float64(l.Positive) + l.PositiveForStopped) / float64(l.Scored), k == 1
 	}
 	fail := 1.0
 	for i := range k {
@@ -169,11 +181,12 @@ func passes(tasks []TaskLine, most int) string {
 				sum, n = sum+p, n+1
 			}
 		}
-		if n == 0 {
+		// The tasks without a lot are no fair sample, because a search draws lots where it has doubts.
+		if n == 0 || k > 1 && slices.ContainsFunc(tasks, func(t TaskLine) bool { return t.HasLots }) {
 			fmt.Fprintf(&b, " %7s", "-")
 			continue
 		}
-		fmt.Fprintf(&b, " %7.3f", sum/float64(n))
+		fmt.Fprintf(&b, " %7.3f", min(1, sum/float64(n)))
 	}
 	return b.String()
 }

@@ -69,6 +69,8 @@ type Checkpoint struct {
 	Estimate *float64
 	// EstimatedReward is [Info].EstimatedReward.
 	EstimatedReward *float64 `json:",omitempty"`
+	// Lots is [Info].Lots.
+	Lots []LotInfo `json:",omitempty"`
 	// Probe marks a rollout that only estimates a value.
 	Probe bool
 	// LeftOut says why the rollout is not trained, such as InvalidPruned,

@@ -75,6 +75,8 @@ type NodeView struct {
 	Rollout rollout.RolloutID `json:"rollout_id,omitempty"`
 	Probe   bool              `json:"probe"`
 	Invalid string            `json:"invalid,omitempty"`
+	// Lot is the lot that the path has survived just before this edge, or nil.
+	Lot *LotInfo `json:"lot,omitempty"`
 
 	// role is that of the rollout, or empty.
 	role figures.Role
@@ -210,6 +212,7 @@ func viewOf(n *Node) *NodeView {
 func (v *TreeView) add(s *Sample, at map[int32]*NodeView, seen map[place]bool) {
 	v.Task, v.Group = s.TaskID, s.GroupID
 	v.OutcomeAdaptive, v.ZeroSpread = v.OutcomeAdaptive || s.OutcomeAdaptive, v.ZeroSpread || s.Info.ZeroSpread
+	markLots(s, at)
 	if end := at[s.Branch[len(s.Branch)-1]]; end != nil {
 		end.Rollout, end.Probe = s.RolloutID, s.Kind == KindProbe
 		end.role = s.role()

@@ -3,7 +3,6 @@ package group
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"focus/dataset"
@@ -53,7 +52,6 @@ func (c Converter) Convert(t *search.Tree) (dataset.Tree, error) {
 		return dataset.Tree{}, fmt.Errorf("credit: %w", err)
 	}
 	seed := runseed.Seed(c.Seed)
-	hasLots := slices.ContainsFunc(numbers.Nodes, func(n credit.Node) bool { return n.Chance != 0 })
 	out := dataset.Tree{ID: t.ID, Group: seed.Group(t.Task), Task: t.Task, OutcomeAdaptive: t.OutcomeAdaptive(), ZeroSpread: credits.ZeroSpread}
 	for n := range t.Nodes() {
 		at := dataset.Checkpoint{
@@ -65,13 +63,11 @@ func (c Converter) Convert(t *search.Tree) (dataset.Tree, error) {
 		if n.Parent == n.Expansion.From {
 			at.Note = n.Expansion.Note
 		}
-		if hasLots {
-			at.EstimatedReward = c.estimatedReward(t, n)
-		}
 		at.Advantages, at.Weight = credits.Turns(int(n.ID))
 		at.Weights = c.turnWeights(t, n, credits)
 		out.Nodes = append(out.Nodes, at)
 	}
+	c.markLots(t, numbers, &out)
 	err = c.creditAgents(t, numbers, &out)
 	return out, err
 }

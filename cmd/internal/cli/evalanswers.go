@@ -14,11 +14,9 @@ import (
 // evaluatedTree has what a run says about one task.
 type evaluatedTree struct {
 	figures.Task
-	// rewards are those of the rollouts that count.
-	rewards    []float64
+	// counted has the rollouts that count.
+	counted    []*dataset.Entry
 	candidates []evaluate.Candidate
-	// forStopped is what the survivors of lots add to the sum of the rewards.
-	forStopped float64
 	// returned is the rollout that the search has returned, or nil.
 	returned *dataset.Entry
 	// hasUnplayed says that a rollout has failed before it had a row.
@@ -71,11 +69,10 @@ func readTrees(dir string, above float64, rows *training.Evaluated) (map[rollout
 func (t *evaluatedTree) addLastRow(s *dataset.Sample, e *dataset.Entry, above float64) {
 	role := roleOf(e)
 	if role == figures.Counted {
-		t.rewards = append(t.rewards, e.Reward)
-		t.forStopped += e.ForStopped
+		t.counted = append(t.counted, e)
 	}
 	if role == figures.Counted || role == figures.Apart {
-		t.candidates = append(t.candidates, evaluate.Candidate{Answer: evaluate.AnswerOf(s), Estimate: s.Info.Estimate, Solved: e.Reward > above})
+		t.candidates = append(t.candidates, evaluate.Candidate{Answer: evaluate.AnswerOf(s), Estimate: s.Info.Estimate, Solved: e.IsAbove(above)})
 	}
 	if s.Info.Volatile != nil && s.Info.Volatile.Returned {
 		t.returned = e

@@ -95,10 +95,9 @@ func (e *evaluation) tasks(o evalOptions, rows *training.Evaluated) ([]evaluate.
 		if tree := trees[t.tree]; tree != nil {
 			out[i].Unfinished = tree.Unfinished()
 			out[i].Searched, out[i].HasUnscored = o.keepSearch, tree.hasUnscored
-			for _, reward := range tree.rewards {
-				out[i].Add(reward, o.above)
+			for _, one := range tree.counted {
+				out[i].Add(one, o.above)
 			}
-			out[i].Reward += tree.forStopped
 		}
 	}
 	e.pickAnswers(out, trees)

@@ -12,6 +12,8 @@ import (
 	"focus/cmd/internal/job"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
+	"focus/internal/text/figures"
+	"focus/rollout"
 )
 
 // counted writes a number with its noun.
@@ -123,7 +125,8 @@ func meanRewardText(t tally.Tally) string {
 		return "no mean: it leaves out every rollout that has a reward"
 	}
 	won := t.Successes.OrAboveZero(t.Solved, t.Scored)
-	return fmt.Sprintf("mean %.3f; above %g in %d of %d rollouts (%s)", mean(t.Reward, t.Scored), won.Above, won.Count, t.Scored, percent(won.Count, t.Scored))
+	return fmt.Sprintf("mean %.3f; above %g in %d of %d rollouts (%s)%s", mean(t.Reward, t.Scored), won.Above, won.Count, t.Scored, percent(won.Count, t.Scored),
+		figures.EstimateRemark(t.Stops[rollout.StopLot]))
 }
 
 func tasksText(s job.Summary) string {

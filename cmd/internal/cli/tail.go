@@ -16,6 +16,7 @@ import (
 
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/text/figures"
 )
 
 func tailCommand() *cobra.Command {
@@ -124,19 +125,23 @@ func printGroup(w io.Writer, g *dataset.GroupLine, solvedAbove float64) error {
 	if g.Draw > 0 {
 		task += fmt.Sprintf(" (draw %d)", g.Draw)
 	}
-	scored, successes, sum := 0, 0, 0.0
+	scored, successes, sum := 0, 0.0, 0.0
 	for i, r := range g.Rewards {
 		if r == nil || slices.Contains(g.Apart, i) {
 			continue
 		}
-		scored, sum = scored+1, sum+*r
+		share, hasLot := g.Lots[i]
+		if !hasLot {
+			share = dataset.LotShare{Reward: *r, Weight: 1}
+		}
+		scored, sum = scored+1, sum+share.Reward
 		if *r > solvedAbove {
-			successes++
+			successes += share.Weight
 		}
 	}
 	reward := "no reward"
 	if scored > 0 {
-		reward = fmt.Sprintf("reward mean %.3f, above %g in %d", sum/float64(scored), solvedAbove, successes)
+		reward = fmt.Sprintf("reward mean %.3f, above %g in %d", sum/float64(scored), solvedAbove, figures.Successes(0, successes, scored))
 	}
 	if n := len(g.Rewards) - scored - g.Failed; n > 0 && scored+len(g.Apart) > 0 {
 		reward += fmt.Sprintf(", %d left out", n)

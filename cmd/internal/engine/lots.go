@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"focus/dataset"
 	"focus/internal/text/figures"
 	"focus/rollout"
 	"focus/search"
@@ -19,19 +20,18 @@ func (at *expansionRun) stopped() []search.Checkpoint {
 	return []search.Checkpoint{end}
 }
 
-// countSurvivors lets each survivor of a lot count in the run's mean reward for the paths that were stopped.
-func (a *openGroup) countSurvivors() {
+// countSurvivors lets each survivor of a lot count in the run's rewards and successes for the paths that were stopped.
+func (a *openGroup) countSurvivors(solvedAbove float64) {
 	t := a.search.Tree()
 	for id, end := range a.converted.Nodes {
 		if end.EstimatedReward == nil {
 			continue
 		}
 		r := originOf(t, t.Node(search.NodeID(id)).Expansion)
-		reward, scored := end.State.Reward()
-		r.Scored = scored
+		_, r.Scored = end.State.Reward()
 		r.Hinted = end.State.Hint != nil
 		if r.Role() == figures.Counted {
-			a.count.RewardForStopped(*end.EstimatedReward - reward)
+			a.count.ForStopped(end.State, *end.EstimatedReward, dataset.StandsFor(end.Lots), solvedAbove)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (e *engine) write(a *openGroup) {
 	if len(a.given.start.Given) == 0 {
 		a.count.Task(taskOf(a.search.Tree(), e.Strategy.SolvedAbove()))
 	}
-	a.countSurvivors()
+	a.countSurvivors(e.Strategy.SolvedAbove())
 	seconds := e.countSeconds(a)
 	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: cmp.Or(a.creditFailure, a.failure(a.search.Tree()))}
 	g.Scored = a.times.scored

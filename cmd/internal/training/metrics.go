@@ -58,8 +58,8 @@ func metricsWith(all *tally.Tally, groups []*group, updates int, d dropCounts) m
 	}
 	m.mean("reward/mean", all.Reward, all.Scored)
 	m.mean("reward/mean_with_dropped", all.Reward+d.count.Reward, all.Scored+d.count.Scored)
-	m.mean("success/mean", float64(all.Successes.Count), all.Successes.Scored)
-	m.mean("success/mean_with_dropped", float64(all.Successes.Count+d.count.Successes.Count), all.Successes.Scored+d.count.Successes.Scored)
+	m.mean("success/mean", all.Successes.Sum(), all.Successes.Scored)
+	m.mean("success/mean_with_dropped", all.Successes.Sum()+d.count.Successes.Sum(), all.Successes.Scored+d.count.Successes.Scored)
 	m["reward/left_out"] = float64(all.Finished - all.Scored)
 	m.mean("success/hinted", float64(all.Hinted.Count), all.Hinted.Scored)
 	m.mean("turns/mean", float64(all.TaskTurns), all.Finished)

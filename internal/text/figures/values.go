@@ -11,6 +11,8 @@ type Node struct {
 	Probe  bool
 	// Apart says that a branch begins here which is compared apart, and Hinted that one begins with a hint.
 	Apart, Hinted bool
+	// Lot is the lot that the path has survived just before this node.
+	Lot Lot
 }
 
 // Value is the reward that a rollout can expect at a node.
@@ -31,7 +33,7 @@ type childSum struct {
 }
 
 func (c *childSum) add(child Node, v Value) {
-	c.sum += *v.Mean
+	c.sum += child.Lot.before(*v.Mean)
 	c.branches++
 	if child.Probe || v.Probes > 0 && v.Probes == v.Branches {
 		c.probes++

@@ -248,6 +248,7 @@ class Successes(TypedDict):
     solved_above: float
     scored: int
     count: int
+    for_stopped: NotRequired[float]
 
 # cmd/internal/cli/evaluate.Task, which Go writes.
 class Task(TypedDict):
@@ -258,6 +259,8 @@ class Task(TypedDict):
     scored: int
     solved: int
     reward_sum: float
+    solved_for_stopped: NotRequired[float]
+    has_lots: NotRequired[bool]
     majority: NotRequired[float]
     chosen: NotRequired[float]
     returned: NotRequired[float]

@@ -104,7 +104,9 @@ def _reward(counts: Counts) -> str:
     won = counts.get("successes", {})
     if won.get("scored") != scored:  # releases up to 0.4.0 have counted only the rewards above 0
         won = {"solved_above": 0, "count": counts["solved"]}
-    return f"mean {counts['reward_sum'] / scored:.3f}; above {won['solved_above']} in {won['count']} of {scored} rollouts ({100 * won['count'] / scored:.1f} %)"
+    count = min(scored, won["count"] + int(won.get("for_stopped", 0) + 0.5))
+    remark = "; estimated, because the search stops paths by chance" if (counts.get("stops") or {}).get("lot") else ""
+    return f"mean {counts['reward_sum'] / scored:.3f}; above {won['solved_above']} in {count} of {scored} rollouts ({100 * count / scored:.1f} %){remark}"
 
 
 def _part(part: Counts) -> str:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/dataset"
 	"focus/internal/fault/notice"
 )
 
@@ -25,7 +26,7 @@ func TestSuccessOfIndependentRollouts(t *testing.T) {
 	var all []Task
 	for i := range 100 {
 		one := Task{Problem: fmt.Sprint(i)}
-		one.Add(float64(i%5/4), 0.5) // one in five is solved
+		one.Add(&dataset.Entry{Scored: true, Reward: float64(i % 5 / 4)}, 0.5) // one in five is solved
 		all = append(all, one)
 	}
 	r := New("m", all)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/engine/tally"
+	"focus/dataset"
 	"focus/internal/text/figures"
 )
 
@@ -24,6 +25,10 @@ type Task struct {
 	Scored int     `json:"scored"`
 	Solved int     `json:"solved"`
 	Reward float64 `json:"reward_sum"`
+	// SolvedForStopped is the number of stopped paths for which those of Solved stand. HasLots says that the search has
+	// drawn lots.
+	SolvedForStopped float64 `json:"solved_for_stopped,omitempty"`
+	HasLots          bool    `json:"has_lots,omitempty"`
 	// Majority and Chosen are the results of [Majority] and [Chosen], if the source has answers or estimates.
 	Majority *float64 `json:"majority,omitempty"`
 	Chosen   *float64 `json:"chosen,omitempty"`
@@ -37,11 +42,13 @@ type Task struct {
 	HasUnscored bool `json:"-"`
 }
 
-// Add adds a rollout. It is solved if its reward is above the limit.
-func (t *Task) Add(reward, above float64) {
-	t.Scored, t.Reward = t.Scored+1, t.Reward+reward
-	if reward > above {
+// Add adds a rollout. It is solved if its reward is above the limit. A survivor of a lot counts for the stopped paths too.
+func (t *Task) Add(e *dataset.Entry, above float64) {
+	t.Scored, t.Reward = t.Scored+1, t.Reward+e.Reward+e.ForStopped
+	t.HasLots = t.HasLots || e.HasLot()
+	if e.IsAbove(above) {
 		t.Solved++
+		t.SolvedForStopped += e.StandsFor
 	}
 }
 
@@ -136,7 +143,9 @@ func New(model string, tasks []Task) Result {
 	for _, t := range tasks {
 		most = max(most, t.Scored)
 	}
-	for k := 2; k <= most; k *= 2 {
+	// The formula of pass@k needs the end of each rollout.
+	hasLots := slices.ContainsFunc(tasks, func(t Task) bool { return t.HasLots })
+	for k := 2; k <= most && !hasLots; k *= 2 {
 		r.PassAt = append(r.PassAt, PassAt{k, *meanOfTasks(tasks, func(t Task) *float64 { return t.passAt(k) })})
 	}
 	r.Majority = meanOfTasks(tasks, func(t Task) *float64 { return t.Majority })

@@ -42,7 +42,7 @@ func byProblem(tasks []Task) []problem {
 		if t.Unfinished {
 			return 0, float64(max(1, rollouts)) / float64(max(1, scoredTasks))
 		}
-		return float64(t.Solved), float64(t.Scored)
+		return float64(t.Solved) + t.SolvedForStopped, float64(t.Scored)
 	})
 }
 
@@ -64,7 +64,7 @@ func meanOfTasks(tasks []Task, of func(Task) *float64) *Share {
 // each other, so the standard error is that of a ratio with the problems as clusters.
 func success(problems []problem) Share {
 	share, parts := ratio(problems)
-	return Share{share, spread(parts)}
+	return Share{min(1, share), spread(parts)} // with lots, many lucky survivors can give more than 1
 }
 
 // ratio returns the share of solved rollouts, and what each problem adds to its error.

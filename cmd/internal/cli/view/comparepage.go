@@ -12,6 +12,7 @@ import (
 
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/text/figures"
 )
 
 // comparePage shows two runs, or two evaluations, side by side.
@@ -47,12 +48,14 @@ func comparedOf(t target) compared {
 // summaryOf returns the numbers that the page shows for the groups that q selects. A success has a reward above `above`.
 func summaryOf(parts []*packed, q dataset.Query, above float64) dataset.Summary {
 	sum := dataset.Summary{SolvedAbove: above}
-	var reward, turns float64
+	var reward, turns, forStopped float64
 	for _, p := range parts {
 		for _, g := range p.tasks(q) {
 			sum.Rollouts += g.Rollouts
 			sum.Scored += g.Scored
-			sum.Successes += g.Above(above).Positive
+			won := g.Above(above)
+			sum.Successes += won.Positive
+			forStopped += won.PositiveForStopped
 			sum.SampledTokens += g.SampledTokens
 			turns += g.MeanTurns * float64(g.Rollouts)
 			if g.Mean != nil {
@@ -60,6 +63,7 @@ func summaryOf(parts []*packed, q dataset.Query, above float64) dataset.Summary 
 			}
 		}
 	}
+	sum.Successes = figures.Successes(sum.Successes, forStopped, sum.Scored)
 	sum.MeanReward = reward / float64(max(1, sum.Scored))
 	sum.MeanTurns = turns / float64(max(1, sum.Rollouts))
 	return sum

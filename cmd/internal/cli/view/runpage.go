@@ -367,7 +367,7 @@ func (p *runPage) Unit() string {
 // LiveSuccesses returns the newest count of successes. Runs of releases up to 0.4.0 have it only in their shards.
 func (p *runPage) LiveSuccesses() tally.Successes {
 	if last := p.Run.Last; last.Successes.Scored == last.Scored {
-		return last.Successes
+		return last.Successes.Estimated()
 	}
 	return tally.Successes{Above: p.Summary.SolvedAbove, Scored: p.Summary.Scored, Count: p.Summary.Successes}
 }

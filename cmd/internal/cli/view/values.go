@@ -58,6 +58,9 @@ func valuesOf(nodes []*dataset.NodeView) treeValues {
 	plain := make([]figures.Node, len(nodes))
 	for i, n := range nodes {
 		plain[i] = figures.Node{ID: n.Node, Parent: n.Parent, Reward: n.Reward, Probe: n.Probe, Apart: n.Apart, Hinted: n.Hinted}
+		if n.Lot != nil {
+			plain[i].Lot = figures.Lot{Chance: n.Lot.Chance, Earned: n.Lot.Earned}
+		}
 	}
 	measured := figures.Values(plain)
 	at := map[int32]*nodeValue{}

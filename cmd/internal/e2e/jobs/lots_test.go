@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/cli/evaluate"
+	"focus/cmd/internal/engine/tally"
 	"focus/dataset"
 	"focus/internal/fault/notice"
 	"focus/rollout"
@@ -69,6 +70,44 @@ func TestARowKeepsItsRewardAndAMeanCountsASurvivorForTheStopped(t *testing.T) {
 	}
 }
 
+func TestASuccessCountsForThePathsThatWereStopped(t *testing.T) {
+	t.Parallel()
+	// Each rollout that ends wins. The first turn of a stopped one has earned 1, which is no success.
+	file, out := walkingJob(t, threeSteps, ""), newDir(t)
+	sum := ran(t, file, lotSearch(t, "0.25"), "--out", out)
+	survivors := 16 - sum.Stops[rollout.StopLot]
+	assert.Equal(t, tally.Successes{Above: 0.5, Scored: 16, Count: survivors, ForStopped: float64(3 * survivors)}, sum.Successes)
+	want := min(16, 4*survivors)
+	require.Greater(t, want, survivors)
+	assert.Equal(t, want, storedSummary(t, out).Successes)
+
+	for says, args := range map[string][]string{
+		fmt.Sprintf("above 0.5: %d of 16 scored", want):        {"inspect", out},
+		fmt.Sprintf("above 0.5 in %d", want):                   {"tail", out},
+		fmt.Sprintf("%.3f       -", float64(want)/16):          {"inspect", out, "--tasks"},
+		fmt.Sprintf("#0  V %.3g ", 1+20*float64(survivors)/16): {"inspect", out, "--tree", string(rowsOfRun(t, out)[0].TreeID)},
+		fmt.Sprintf("above 0.5 in %d of 16 rollouts", want):    {"run", file, lotSearch(t, "0.25"), "--out", newDir(t)},
+	} {
+		_, printed, errs := focus(t, args...)
+		assert.Contains(t, printed+errs, says, args)
+	}
+}
+
+func TestTheBranchesOfASurvivorShareItsStoppedPaths(t *testing.T) {
+	t.Parallel()
+	search := textFile(t, "forks.py", `async def search(t):
+    paths = await t.expand([t.root] * 16, steps=1)
+    paths = await t.expand([path[-1] for path in paths], steps=1, chance=0.5)
+    await t.expand([path[-1] for path in paths if not path[-1].stopped] * 4)
+`)
+	sum := ran(t, walkingJob(t, `"", float(self.n == 3), self.n == 3`, ""), "--set=search={path: "+search+"}", "--out", newDir(t))
+	survivors := 16 - sum.Stops[rollout.StopLot]
+	require.Positive(t, survivors)
+	// Each survivor makes four successes, and stands for one stopped path.
+	assert.InDelta(t, 5*survivors, sum.Successes.Sum(), 1e-9)
+	assert.InDelta(t, 5*survivors, sum.Reward, 1e-9)
+}
+
 func TestAnEvaluationKeepsASearchWithLots(t *testing.T) {
 	t.Parallel()
 	out := newDir(t)
@@ -86,6 +125,8 @@ func TestAnEvaluationKeepsASearchWithLots(t *testing.T) {
 	}
 	require.Greater(t, want, 1.0)
 	assert.InDelta(t, want, *report.Results[0].MeanReward, 1e-9)
+	assert.InDelta(t, min(1, (want-1)/5), report.Results[0].Success.Value, 1e-9, "each survivor wins for four paths")
+	assert.Empty(t, report.Results[0].PassAt)
 }
 
 func TestAJobRefusesALotThatCannotBeRight(t *testing.T) {

@@ -4,8 +4,10 @@ from collections import Counter
 from statistics import fmean
 from typing import Any
 
+import check_lots
 import focus_rollouts
 from findings import Findings
+from jobs import Job
 from rollouts import Rollout, Run, grouped
 
 TRAINING_PAUSE = 0.04  # seconds
@@ -19,12 +21,12 @@ def role(rollout: Rollout) -> str:
     return "apart" if rollout.rewound else "counted"
 
 
-def value(rollouts: list[Rollout], depth: int) -> float:
+def value(job: Job, rollouts: list[Rollout], depth: int) -> float:
     """Returns the value of the node that these rollouts share at a depth."""
     if len(rollouts) == 1:
-        return rollouts[0].reward or 0
+        return check_lots.estimated(job, rollouts[0], rollouts[0].reward or 0)
     children = grouped(rollouts, lambda r: r.last["branch"][depth + 1])
-    return fmean(value(below, depth + 1) for below in children.values())
+    return fmean(value(job, below, depth + 1) for below in children.values())
 
 
 def check_seconds(found: Findings, run: Run, account: dict[str, Any]) -> None:
@@ -48,7 +50,7 @@ def check(found: Findings, run: Run, stored: focus_rollouts.Run) -> None:
     largest = max(run.trees, key=len)
     if counted := [r for r in largest if role(r) == "counted"]:
         root = stored.tree(largest[0].last["tree_id"])["nodes"][0]
-        found.equal("value of the root", root.get("expected_reward"), value(counted, 0))
+        found.equal("value of the root", root.get("expected_reward"), value(run.job, counted, 0))
 
     for tree in run.trees:
         returned = [r.last["branch"] for r in tree if r.last["info"].get("volatile", {}).get("returned")]

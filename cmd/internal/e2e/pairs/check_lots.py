@@ -43,5 +43,10 @@ def estimated(job: Job, rollout: Rollout, reward: float) -> float:
     return sum(part * factor(job, rollout, node) for part, node in parts)
 
 
+def successes(job: Job, rollout: Rollout) -> float:
+    """Returns what a rollout adds to a success rate."""
+    return factor(job, rollout, rollout.path[-1]) if rollout.solved and not rollout.stopped else 0.0
+
+
 def has_failed_survivor(job: Job, tree: list[Rollout]) -> bool:
     return any(r.reward is None and factor(job, r, r.path[-1]) > 1 for r in tree)

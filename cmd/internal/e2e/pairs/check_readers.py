@@ -265,7 +265,7 @@ def check_batch(found: Findings, run: Run, stored: dict[str, Json], batch: Batch
     rollouts = [r for r in counted(run) if r.last["tree_id"] in trees]
     means = {
         "reward/mean": mean(counting(run, r) for r in rollouts),
-        "success/mean": mean(r.solved for r in rollouts),
+        "success/mean": mean(check_lots.successes(run.job, r) for r in rollouts),
     }
     if run.job.features["episode"] != "no":
         # The numbers of one reward count also where another reward broke.

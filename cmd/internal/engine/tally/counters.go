@@ -174,7 +174,12 @@ func (c *Counters) Reward(s rollout.State, solvedAbove float64) {
 	if v, ok := c.countFailures(s); ok {
 		c.t.Scored++
 		c.t.Reward += v
-		c.t.Successes.count(v, solvedAbove)
+		if s.Stop == rollout.StopLot {
+			// Nobody knows how it would have ended, whatever its turns have earned.
+			c.t.Successes.add(Successes{Above: solvedAbove, Scored: 1})
+		} else {
+			c.t.Successes.count(v, solvedAbove)
+		}
 		if v > 0 {
 			c.t.Solved++
 		}

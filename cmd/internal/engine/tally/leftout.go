@@ -40,9 +40,22 @@ func (c *Counters) RewardApart(role figures.Role, s rollout.State, solvedAbove f
 	}
 }
 
-// RewardForStopped adds to the sum of the rewards what a survivor of a lot earns for the paths that were stopped.
-func (c *Counters) RewardForStopped(reward float64) {
+// ForStopped lets a rollout that [Counters.Reward] has counted also count for the paths that lots have stopped in its
+// place. estimated is what it adds to a mean reward, and paths is the number of those paths.
+func (c *Counters) ForStopped(s rollout.State, estimated, paths, solvedAbove float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.t.Reward += reward
+	reward, _ := s.Reward()
+	c.t.Reward += estimated - reward
+	if s.Stop == rollout.StopLot {
+		return
+	}
+	if reward > solvedAbove {
+		c.t.Successes.ForStopped += paths
+	}
+	for _, p := range s.Parts {
+		if p.Value != nil {
+			c.t.reward(p.Name, RewardCount{Weight: p.Weight, Sum: paths * *p.Value})
+		}
+	}
 }

@@ -59,6 +59,16 @@ type Successes struct {
 	// run that one of them began has fewer here than in [Tally].
 	Scored int `json:"scored"`
 	Count  int `json:"count"`
+	// ForStopped is the number of paths that lots have stopped and for which the successes stand.
+	ForStopped float64 `json:"for_stopped,omitempty"`
+}
+
+// Sum returns the successes with those of the stopped paths. Divided by Scored, it is right on average.
+func (s Successes) Sum() float64 { return float64(s.Count) + s.ForStopped }
+
+// Estimated returns s for people: its Count has the successes of the stopped paths too.
+func (s Successes) Estimated() Successes {
+	return Successes{Above: s.Above, Scored: s.Scored, Count: figures.Successes(s.Count, s.ForStopped, s.Scored)}
 }
 
 func (s *Successes) add(o Successes) {
@@ -67,6 +77,7 @@ func (s *Successes) add(o Successes) {
 	}
 	s.Scored += o.Scored
 	s.Count += o.Count
+	s.ForStopped += o.ForStopped
 }
 
 func (s *Successes) count(reward, solvedAbove float64) {
@@ -77,11 +88,11 @@ func (s *Successes) count(reward, solvedAbove float64) {
 	}
 }
 
-// OrAboveZero returns s if it has all scored rollouts. Otherwise it returns the count of the rewards above 0,
+// OrAboveZero returns [Successes.Estimated] if s has all scored rollouts. Otherwise it returns the count of the rewards above 0,
 // which every release has kept.
 func (s Successes) OrAboveZero(positive, scored int) Successes {
 	if s.Scored == scored {
-		return s
+		return s.Estimated()
 	}
 	return Successes{Scored: scored, Count: positive}
 }

@@ -25,7 +25,7 @@ func Counts(p rundir.Progress, send Send) {
 	send(counter, "rollouts_scored_total", "Rollouts with a reward.", float64(p.Scored))
 	send(counter, "rollouts_solved_total", "Rollouts with a reward above 0.", float64(p.Solved))
 	if p.Successes.Scored == p.Scored {
-		send(counter, "rollouts_succeeded_total", "Rollouts with a reward above search.solved_above.", float64(p.Successes.Count))
+		send(counter, "rollouts_succeeded_total", "Rollouts with a reward above search.solved_above.", p.Successes.Sum())
 	}
 	send(counter, "turns_total", "Turns, also those of folds.", float64(p.Turns))
 	send(counter, "generated_tokens_total", "Sampled tokens.", float64(p.Tokens))
