@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
-from ._protocol._warnings import warn
+from ._protocol._warnings import action_of, warn
 from ._rows._agents import refuse_agent_scores
 from .row import Method, Row
 
@@ -21,7 +21,9 @@ def method(metadata: Mapping[bytes, bytes]) -> Method:
     """Returns the search strategy and the advantage estimator of a run, from the `metadata` of one of its Arrow files."""
     search = json.loads(metadata.get(b"focus.strategy_params") or "{}") or {}
     credit = json.loads(metadata.get(b"focus.estimator_params") or "{}") or {}
-    return {
+    config = metadata.get(b"focus.config", b"")
+    rules = json.loads(config).get("warnings") if b'"warnings"' in config else None
+    found: Method = {
         "search": metadata.get(b"focus.strategy", b"").decode() or "group",
         "size": search.get("size"),
         "estimator": credit.get("id", "chain.grpo"),
@@ -30,6 +32,20 @@ def method(metadata: Mapping[bytes, bytes]) -> Method:
         "drop_zero_spread": credit.get("options", {}).get("drop_zero_spread", False),
         "singleton": credit.get("options", {}).get("singleton", "zero"),
     }
+    if rules:
+        found["warnings"] = rules
+    return found
+
+
+def _refuse_unless_named(row: Row, code: str, text: str, *, stacklevel: int) -> None:
+    """Raises a `ValueError` for a converter, unless the section `warnings` of the row's job names the code.
+
+    stacklevel: 1 is the line that calls this function.
+    """
+    action = action_of(code, row["method"].get("warnings", {}) if "method" in row else {})
+    if action == "error":
+        raise ValueError(f"{text}. To accept that, add `warnings: {{{code}: ignore}}` to the job [{code}]")
+    warn(code, text, CreditWarning, stacklevel=stacklevel + 1, action=action)
 
 
 def optimised_reward(row: Row) -> float:
@@ -56,7 +72,16 @@ def _less_penalties(row: Row) -> float | None:
 
 
 def checked_reward(row: Row) -> float:
-    """Returns the reward of `row` for a trainer that computes advantages itself. It refuses trees, and warns if the job has another estimator than GRPO."""
+    """Returns the reward of `row` for a trainer that computes advantages itself. It refuses trees, and advantages that the job has asked for and that the rewards do not carry."""
+    reward = _comparable_reward(row)
+    if lost := _lost(row):
+        text = f"the run has {lost}, but this trainer gets only rewards: remove that from the job, or give the trainer the same setting"
+        _refuse_unless_named(row, "credit-lost", text, stacklevel=3)
+    return reward
+
+
+def _comparable_reward(row: Row) -> float:
+    """Returns the reward of `row`. It refuses a rollout that no trainer could compare by its reward."""
     refuse_agent_scores(row)
     if "method" in row and "distill" in row["method"]["estimator"]:
         raise ValueError(
@@ -76,14 +101,6 @@ def checked_reward(row: Row) -> float:
     if not row["valid"] and row["kind"] != "filler":
         raise ValueError(
             f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out sequences that are not trainable()"
-        )
-    if lost := _lost(row):
-        warn(
-            "credit-lost",
-            f"the run has {lost}, but this trainer gets only rewards: give it the same setting; "
-            "see `focus help credit-lost`",
-            CreditWarning,
-            stacklevel=3,
         )
     return reward
 

@@ -18,6 +18,7 @@ class _MoreOfMethod(TypedDict, total=False):
     proposal: bool  # Says whether the job has a `search.proposal`.
     drop_zero_spread: bool  # The job's `credit.drop_zero_spread`.
     singleton: str  # The job's `credit.singleton`.
+    warnings: dict[str, str]  # The job's section `warnings`, if it has one.
 
 
 class Method(_MoreOfMethod):

@@ -10,6 +10,7 @@ The functions for verl, SkyRL and slime pass on the images of a sequence. The ot
 from __future__ import annotations
 
 import itertools
+import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +19,7 @@ from ._protocol._large import stored_info
 from ._protocol._warnings import warn
 from ._rows import _gae, _pictures, _replay, _teacher
 from ._rows._pictures import refuse_pictures
-from .credit import CreditWarning, checked_reward, lone_survivor
+from .credit import _comparable_reward, _refuse_unless_named, checked_reward, lone_survivor
 from .groups import filled, rollouts, usable
 from .named import replayed
 from .row import Row, old_logprobs, weighted
@@ -89,7 +90,7 @@ def slime(row: Row, processor: Any = None) -> dict[str, Any]:
     teacher = _teacher.for_slime(named, len(response)) if (named := _teacher.taught(row)) else {}
     return {
         "tokens": row["token_ids"], "response_length": len(response), "loss_mask": mask, "rollout_log_probs": logprobs,
-        "reward": checked_reward(row), "status": "truncated" if _cut(row) else "completed",
+        "reward": _comparable_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
         "metadata": {"focus_advantage": _advantage(row)},
     } | _replay.for_slime(*_replayed(row)) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
@@ -264,15 +265,17 @@ def _with_fillers(rows: Sequence[Row]) -> list[Row]:
 
 
 def _check_positions(rows: Sequence[Row]) -> None:
-    """Refuses groups of different sizes. The first and the last may go on in another process, so they only get a warning."""
+    """Refuses groups of different sizes. With several processes, the first and the last may go on in another one."""
     sizes = [len(group) for group in _groups(rows)]
     planned = [row["method"]["size"] or 0 for row in rows[:1] if row["outcome_adaptive"] and "method" in row]  # a pilot may have ended them all
     full = max(sizes + planned)
     problem = f"the groups have {min(sizes)} to {full} training sequences, and TRL finds groups by position: pass filled(group, num_generations) for each"
     if any(size < full for size in sizes[1:-1]):
         raise ValueError(problem)
-    if min(sizes) < full:
+    if min(sizes) < full and int(os.environ.get("WORLD_SIZE") or 1) > 1:
         warn("groups-uneven", problem, stacklevel=3)
+    elif min(sizes) < full:
+        _refuse_unless_named(rows[0], "groups-uneven", problem, stacklevel=3)
 
 
 def _cut(row: Row) -> bool:
@@ -296,11 +299,8 @@ def _temperature(row: Row) -> float:
     if row["temperature"] is None:
         raise ValueError(f"rollout {row['rollout_id']}: its turns have different temperatures, see info(row)['turns']")
     if row["temperature"] != 1 and stored_info(row)["logprob_mode"] == "raw":
-        warn(
-            "logprobs-raw",
-            f"the run sampled at temperature {row['temperature']:g} and has raw logprobs, so it is trained as if sampled at 1: record processed logprobs",
-            CreditWarning, stacklevel=3,
-        )
+        text = f"the run sampled at temperature {row['temperature']:g} and has raw logprobs, so it would be trained as if sampled at 1: record processed logprobs"
+        _refuse_unless_named(row, "logprobs-raw", text, stacklevel=3)
         return 1.0
     return row["temperature"]
 

@@ -19,6 +19,17 @@ class JobFileTest(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
+    def test_groups_get_the_estimator_of_the_trainer_unless_the_job_or_its_search_names_one(self):
+        for settings, kind in [
+            ([], "grpo"),
+            (["credit.overlong=mask"], "grpo"),
+            (["search=rewind"], "grpo"),
+            (["credit=rloo"], None),
+            (["credit=mine.py"], None),
+            (["search=pairs"], None),
+        ]:
+            self.assertEqual(JobFile(os.devnull, settings).training(HOW).get("credit.kind"), kind, settings)
+
     def write(self, name, text):
         (self.dir / name).write_text(text)
         (self.dir / name).chmod(0o700)

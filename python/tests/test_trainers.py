@@ -107,6 +107,9 @@ class ShapeTest(unittest.TestCase):
         self.assertEqual({t for row in taken for t in trainers.prime_rl(row, "env")["temperatures"]}, {1})
         self.assertEqual(trainers.prime_rl(rows(runs.flaky("sampling.temperature=0.5"))[0], "env")["temperatures"][0], 0.5)
         raw = rows(runs.flaky("sampling.temperature=0.5", "policy.logprobs=raw"))[0]
+        with self.assertRaisesRegex(ValueError, r"raw logprobs.*\[logprobs-raw\]"):
+            trainers.prime_rl(raw, "env")
+        raw = rows(runs.flaky("sampling.temperature=0.5", "policy.logprobs=raw", "warnings.logprobs-raw=show"))[0]
         with self.assertWarnsRegex(CreditWarning, "raw logprobs"):
             self.assertEqual(trainers.prime_rl(raw, "env")["temperatures"][0], 1)
         tempered = {**raw, "info": raw["info"].replace('"raw"', '"tempered"')}
@@ -169,6 +172,13 @@ class RefusedTest(unittest.TestCase):
             with self.subTest(name), self.assertRaisesRegex(ValueError, says):
                 trainers.trl(bad)
 
+    def test_a_short_last_group_can_only_go_on_in_another_process(self):
+        first, second, *_ = Run(runs.quickstart()).groups()
+        with self.assertRaisesRegex(ValueError, r"\[groups-uneven\]"):
+            trainers.trl([*first, *second[:-1]])
+        with mock.patch.dict("os.environ", WORLD_SIZE="2"), self.assertWarnsRegex(UserWarning, "by position"):
+            trainers.trl([*first, *second[:-1]])
+
     def test_groups_whose_size_depends_on_their_rewards(self):
         groups = list(Run(runs.play("train/job", "tasks.count=16", "search.pilot=2")).groups())
         self.assertEqual({len(group) for group in groups}, {2, 8})
@@ -192,9 +202,12 @@ class RefusedTest(unittest.TestCase):
 
     def test_credit_that_is_not_in_the_reward(self):
         for says, setting in (("overlong: soft", runs.SOFT), ("the advantage estimator drgrpo", "credit=drgrpo")):
-            with self.subTest(says), self.assertWarnsRegex(CreditWarning, says):
+            with self.subTest(says), self.assertRaisesRegex(ValueError, rf"{says}.*\[credit-lost\]"):
                 trainers.verl(rows(runs.flaky(setting))[0])
         with warnings.catch_warnings(action="error", category=CreditWarning):
+            trainers.verl(rows(runs.quickstart())[0])
+            trainers.verl(rows(runs.flaky("credit=drgrpo", "warnings.credit-lost=ignore"))[0])
+            trainers.slime(rows(runs.flaky(runs.SOFT))[0])  # slime_advantages gives it the advantages of focus
             trainers.verl(rows(runs.cut())[0])
 
     def test_a_reply_in_segments_is_not_cut(self):

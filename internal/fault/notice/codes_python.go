@@ -9,20 +9,23 @@ var (
 		"Training sequences were deleted before Python could read them.",
 		"Raise `output.max_mib`, or read the run sooner.")
 	_ = define("groups-uneven",
-		"The groups have different sizes, and the trainer finds groups by position.",
-		"Pass `filled(group, num_generations)` for each group.")
+		"The groups have different sizes, and the trainer finds groups by position. With several processes this only warns, because a group may go on in another one.",
+		"Pass `filled(group, num_generations)` for each group.").stops()
 	_ = define("credit-lost",
-		"The trainer gets only rewards, so its advantages differ from those of the job.",
-		"Give the trainer the same setting, or use a plug-in. prime-rl, Tinker and `slime_advantages` also take the advantages of focus; see `focus help training`.")
+		"The job names an estimator other than `rloo` or `grpo`, or a penalty for length, and a converter gives the trainer only rewards.",
+		"Remove that from the job, and set it in the trainer. The plug-ins, prime-rl, Tinker and `slime_advantages` take the advantages of focus; see `focus help training`.").stops()
 	_ = define("loss-unweighted",
-		"The trainer computes a term of its loss, such as KL or entropy, in a way that folds or trees change.",
+		"The trainer computes a term of its loss, such as KL, entropy or the mask of a sequence, in a way that folds or trees change.",
 		"Switch that term off when you compare runs with and without folds or trees; see `focus help reference/trainers`.")
 	_ = define("logprobs-raw",
-		"The temperature is not 1, and the servers return the logprobs of temperature 1.",
-		"Ask the servers for processed logprobs, or sample at temperature 1.")
+		"The loss reads the logprobs of the servers. The temperature is not 1, and these are the logprobs of temperature 1.",
+		"Ask the servers for processed logprobs, or sample at temperature 1.").stops()
 	_ = define("staleness-uncorrected",
-		"An asynchronous trainer trains tokens of older weights, and its loss does not correct each of them for that.",
-		"Switch on the importance weights for single tokens that the warning names.")
+		"An asynchronous trainer trains tokens of older weights, and its loss does not correct for that.",
+		"Switch on the importance weights for single tokens that the message names.").stops()
+	_ = define("ratio-per-sequence",
+		"TRL would multiply the importance ratios of several turns, so long rollouts would lose most of their weight.",
+		"Set `vllm_importance_sampling_mode=\"token_truncate\"`. `FocusTrainer` does so in place of TRL's default, unless the job names this code.").stops()
 	_ = define("logprobs-differ",
 		"The trainer's logprobs differ grossly from the sampler's. The training goes on because of `check_logprobs=False`.",
 		"Check that the trainer has the same weights, images and temperature as the sampler.")
@@ -36,8 +39,8 @@ var (
 		"The trainer has a setting that the plug-in does not know. The training goes on, because the setting has its default.",
 		"Check that it concerns no rollouts, rewards or advantages, and list it in the environment variable `FOCUS_HARMLESS`.")
 	_ = define("key-replaced",
-		"A setting of the trainer replaces a key of the job that has another value.",
-		"Give the trainer the value that you want, or remove the key from the job.")
+		"The trainer and the job give different values to a sampling parameter or a variable of the chat template.",
+		"Give the trainer the value that you want, or remove the key from the job.").stops()
 	_ = define("reward-per-group",
 		"A reward function of TRL gets one group in each call instead of the whole batch.",
 		"Score each completion by itself, or compare it only with those of the same prompt. If you do, ignore this warning.")

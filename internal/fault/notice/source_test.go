@@ -91,7 +91,7 @@ func pythonSources(t *testing.T) map[string]string {
 
 func TestPythonWarnsInOnePlaceWithKnownCodes(t *testing.T) {
 	direct := regexp.MustCompile(`\bwarnings\.warn|from warnings import|import warnings as|\.warning(_once)?\(`)
-	coded := regexp.MustCompile(`warn\(\s*f?"([^"]*)"`)
+	coded := regexp.MustCompile(`(?:warn\(|_refuse_unless_named\([^,]*,)\s*f?"([^"]*)"`)
 	var places, codes []string
 	for name, text := range pythonSources(t) {
 		if direct.MatchString(text) {
@@ -104,4 +104,16 @@ func TestPythonWarnsInOnePlaceWithKnownCodes(t *testing.T) {
 	assert.Equal(t, []string{"_protocol/_warnings.py"}, places)
 	assert.Contains(t, codes, "credit-lost")
 	assert.Subset(t, Names(), codes)
+}
+
+func TestPythonStopsAtTheCodesThatTheCatalogueStopsAt(t *testing.T) {
+	modules := pythonSources(t)
+	list := regexp.MustCompile(`(?s)REFUSALS = frozenset\((.*?)\)`).FindStringSubmatch(modules["_protocol/_warnings.py"])
+	require.NotNil(t, list)
+	all := strings.Join(slices.Collect(maps.Values(modules)), "")
+	for _, e := range Catalogue() {
+		if quoted := `"` + e.Code.Name + `"`; strings.Contains(all, quoted) {
+			assert.Equal(t, e.Stops, strings.Contains(list[1], quoted), "REFUSALS in _protocol/_warnings.py and the code %s", e.Code)
+		}
+	}
 }

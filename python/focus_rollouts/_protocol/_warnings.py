@@ -6,6 +6,7 @@ import datetime
 import json
 import sys
 import warnings
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Protocol
 
 from ._wire import JobError, request
@@ -13,10 +14,27 @@ from ._wire import JobError, request
 if TYPE_CHECKING:
     from ._messages import EvaluateReply, JobReply, WarningReply, WarningRequest
 
+REFUSALS = frozenset(
+    {
+        "credit-lost",
+        "groups-uneven",
+        "key-replaced",
+        "logprobs-raw",
+        "ratio-per-sequence",
+        "staleness-uncorrected",
+    }
+)
+"""The codes of this package that stop a job unless its section `warnings` names them. The catalogue says the same."""
+
 
 class _Job(Protocol):
     url: str
     key: str
+
+
+def action_of(code: str, rules: Mapping[str, str]) -> str:
+    """Returns the `action` for `warn`. rules: the section `warnings` of a job."""
+    return rules.get(code, "error" if code in REFUSALS else "show")
 
 
 def warn(
@@ -36,6 +54,8 @@ def warn(
     """
     first, newline, rest = text.partition("\n")
     headline = f"{first} [{code}]" if code else first  # the evaluations of an older build have no codes
+    if action == "error" and code in REFUSALS:
+        raise JobError(headline + newline + rest)
     if action == "error":
         raise JobError(f"warnings.{code} is error, and the job has given this warning: {headline}")
     if action == "ignore":

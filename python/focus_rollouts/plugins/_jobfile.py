@@ -7,6 +7,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
+from .._protocol import _warnings
 from .._running import _program
 from .._settings._keys import Keys
 from ..job import Path, Settings, _assignments
@@ -105,6 +106,15 @@ class JobFile:
     def section(self, name: str) -> dict[str, Any]:
         """Returns the keys that the job sets in a section, without defaults."""
         return _mapping(self._keys.get(name))
+
+    def action_of(self, code: str) -> str:
+        """Returns what the job does with a warning: show, ignore or error."""
+        return _warnings.action_of(code, self.section("warnings"))
+
+    @property
+    def has_several_turns(self) -> bool:
+        """Says whether a rollout can have several turns or folds."""
+        return self.split or any(part.get("env") for part in [self._keys, *self._sources.values()])
 
     @property
     def solved_above(self) -> float:

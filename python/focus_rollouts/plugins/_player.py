@@ -84,6 +84,7 @@ class Player:
         self._running: dict[str, _Running] = {}
         self.trainer: dict[str, Any] = {}  # Rewards get these facts about the training. python/wire.md lists the keys.
         self.variables: dict[str, str] = {}  # The jobs get these environment variables in place of the trainer's.
+        self.reads_logprobs = False  # True if the trainer's loss reads the logprobs of the sampler.
         self._starts = Starts(self.out) if file.starts or file.credits_in_python else None
         self._warned: list[tuple[str, str]] = []  # The code and the text of each warning so far.
         self.evaluations = EvaluationLog()
@@ -91,11 +92,13 @@ class Player:
         self._set_name: str | None = None  # The name of the tasks, within the block of `evaluating`.
 
     def warn(self, code: str, text: str, category: type[Warning] = UserWarning) -> None:
-        """Gives a Python warning once, unless the user's job ignores its code or turns it into a `JobError`.
+        """Gives a Python warning once, unless the user's job ignores its code. A code that stops the job raises `JobError`.
 
         The warning is also recorded in the run of each job, including the jobs that start later.
         """
-        action = self.file.section("warnings").get(code, "show")
+        action = self.file.action_of(code)
+        if action == "error" and code in _warnings.REFUSALS:
+            text += f". To accept that, add `warnings: {{{code}: ignore}}` to the job"
         if (code, text) in self._warned and action != "error":
             return
         self._warned.append((code, text))
@@ -284,7 +287,7 @@ class Player:
             self._starts.restore(job, version)
         return job
 
-    def has_raw_logprobs(self, name: str) -> bool:
+    def _has_raw_logprobs(self, name: str) -> bool:
         """Says whether a running job stores the logprobs of temperature 1, although it samples at another one."""
         job, keys = self._running[name].job, self._running[name].keys
         return bool(keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw")
@@ -292,10 +295,11 @@ class Player:
     def _warn_at_start(self, name: str) -> None:
         for code, text in self._warned:
             _warnings.record(self._running[name].job, code, text)
-        if name == "train" and self.has_raw_logprobs(name):
+        if name == "train" and self.reads_logprobs and self._has_raw_logprobs(name):
             self.warn(
                 "logprobs-raw",
-                "the temperature is not 1 and the servers return raw logprobs, so importance ratios to them are wrong: ask the servers for processed ones",
+                "the loss reads the logprobs of the servers, but these are those of temperature 1: "
+                "ask the servers for processed logprobs, or sample at temperature 1",
                 CreditWarning,
             )
 

@@ -30,7 +30,10 @@ class Spelling(NamedTuple):
 def warn_of_replaced(
     warn: Callable[[str, str], None], file: JobFile, keys: Mapping[str, object], spelling: Spelling
 ) -> None:
-    """Gives one warning that lists each key to which the job gives another value than the trainer.
+    """Names each key to which the job gives another value than the trainer.
+
+    Another way to sample, or another prompt, trains another policy than the job describes, so `key-replaced` stops the
+    job. Another group size or a lower limit is only named.
 
     keys: the job keys that the plug-in sets for training.
     """
@@ -41,7 +44,7 @@ def warn_of_replaced(
         "sampling.top_k": spelling.top_k,
         "sampling.min_p": spelling.min_p,
     }
-    found = []
+    found: dict[str, list[str]] = {"key-unused": [], "key-replaced": []}
     for key, used in flat(keys).items():
         own = file.value(key)
         if own is None or own == used:
@@ -55,9 +58,11 @@ def warn_of_replaced(
         else:
             continue
         advice = f"set {setting}" if setting else "it has no such setting"
-        found.append(f"{key} is {_written(own)} in the job, and the trainer uses {_written(used)} ({advice})")
-    if found:
-        warn("key-replaced", f"the trainer replaces keys of the job: {'; '.join(found)}")
+        code = "key-replaced" if key.startswith(("sampling.", "policy.")) else "key-unused"
+        found[code].append(f"{key} is {_written(own)} in the job, and the trainer uses {_written(used)} ({advice})")
+    for code, keys_of_code in found.items():
+        if keys_of_code:
+            warn(code, f"the trainer replaces keys of the job: {'; '.join(keys_of_code)}")
 
 
 def _written(value: object) -> str:

@@ -51,13 +51,11 @@ class Stream:
     """The training job under an asynchronous trainer. Its methods belong to the thread that moves the weights.
 
     keys: returns the job keys for the trainer's servers and sampling parameters.
-    reads_logprobs: says that the trainer's loss reads the stored logprobs.
     """
 
-    def __init__(self, player: Player, keys: Callable[[], Mapping[str, object]], *, reads_logprobs: bool) -> None:
+    def __init__(self, player: Player, keys: Callable[[], Mapping[str, object]]) -> None:
         self._player = player
         self._find_keys = keys
-        self._reads_logprobs = reads_logprobs
         self._keys: Mapping[str, object] = {}
         self._job: Job | None = None
         self._version = 0
@@ -78,15 +76,9 @@ class Stream:
         # `Player.job` would start a new job for other keys, and so end the groups that play.
         if self._job and keys != self._keys:
             raise JobError("the trainer's servers or sampling parameters have changed while groups play")
-        is_first = self._job is None
         self._keys = keys
         self._version = version
         self._job = self._player.job("train", keys, version)
-        if is_first and self._reads_logprobs and self._player.has_raw_logprobs("train"):
-            raise JobError(
-                "the loss reads the logprobs of the servers, but these are those of temperature 1: "
-                "ask the servers for processed logprobs, or sample at temperature 1"
-            )
 
     def hold(self, interrupt: Callable[[], object]) -> None:
         """Returns when no server has a request of the job. The replies so far keep their versions.

@@ -34,8 +34,9 @@ from ..credit import CreditWarning
 from ..job import Path, Settings
 from ..row import Row
 from ._jobfile import JobFile, refuse, template_keys
-from ._metrics import Means, Refills, handing_over
+from ._metrics import Refills, handing_over
 from ._player import Player
+from ._pooled import Pooled, weights_of
 from ._replaced import warn_of_replaced
 from ._samples import (
     Sample,
@@ -85,6 +86,7 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
         file = JobFile(job, set, program)
         refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
+        self._player.reads_logprobs = reads_logprobs(cfg)
         own = cfg.generator
         given = file.training(sampling(own.n_samples_per_prompt, own.sampling_params))
         warn_of_replaced(self._player.warn, file, given | template_keys(own.chat_template_kwargs), SPELLING)
@@ -93,8 +95,8 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
             _updates.warn_of_penalties(cfg, self._player)
         if file.tree:
             _updates.warn_of_divisor(cfg, self._player)
-        for text in staleness_warnings(cfg, file):
-            self._player.warn("staleness-uncorrected", text, CreditWarning)
+        for code, text in staleness_warnings(cfg, file):
+            self._player.warn(code, text, CreditWarning)
         # focus asks vLLM for the sampling masks. SkyRL's own generator gets them from a separate route.
         if wants_masks(cfg):
             engine = cfg.generator.inference_engine
@@ -122,7 +124,7 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
 class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
     def __init__(self, player: Player, cfg: SkyRLTrainConfig, client: RemoteInferenceClient) -> None:
         self._player, self._cfg, self._client = player, cfg, client
-        self.evaluated = Means()
+        self.evaluated = Pooled()
         self._step: int | None = None
         self._refills = Refills()
 
@@ -148,7 +150,7 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         with handing_over(metrics):
             output = self._output(phase, list(tasks), played)
         if phase != "train":  # SkyRL would drop the metrics of an evaluation, or add up the means of its batches
-            self.evaluated.add(metrics, len(played))
+            self.evaluated.add(metrics, weights_of(metrics, played))
             return output | {"rollout_metrics": {}}
         if step != self._step:
             self._step = step
@@ -228,7 +230,7 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
 class _AsynchronousGenerator(_Generator):
     def __init__(self, player: Player, cfg: SkyRLTrainConfig, client: RemoteInferenceClient) -> None:
         super().__init__(player, cfg, client)
-        self.groups = AwaitedStream(Stream(player, lambda: self._keys("train"), reads_logprobs=reads_logprobs(cfg)))
+        self.groups = AwaitedStream(Stream(player, lambda: self._keys("train")))
 
     async def generate(self, input_batch: GeneratorInput) -> dict[str, Any]:
         if input_batch["batch_metadata"].training_phase != "train":

@@ -9,9 +9,8 @@ from typing import Any, Self
 from .. import trainers
 from .._forms import ServedPolicy
 from .._protocol._large import stored_info
-from .._protocol._warnings import warn
 from .._running import _across
-from ..credit import CreditWarning
+from ..credit import _refuse_unless_named
 from ..job import Job
 from ..row import Row, trainable, weighted
 from . import _releases
@@ -112,15 +111,15 @@ class TinkerPolicy(ServedPolicy):
     def data(self, rows: Iterable[Row], *, undo_means: bool = False) -> list[tinker.Datum]:
         """Returns the data for `forward_backward` with `importance_sampling` or `ppo`, and counts its tokens as trained.
 
-        It gives the warning `logprobs-raw` for rows with raw logprobs and a temperature other than 1.
+        It refuses rows with raw logprobs and a temperature other than 1, as `logprobs-raw`.
 
         rows: The training sequences. Those without a gradient are left out, because the service bills them too. So the result can be empty.
         undo_means: Set it for SkyRL's server. The weights of the rows need Tinker's sum over all tokens. That server divides each sequence by its length and all by their number, which changes the gradient with folds and trees. Pass all rows of one `optim_step` in one call.
         """
         kept = [row for row in rows if trainable(row) and any(weighted(row))]
-        if any(map(_hides_temperature, kept)):
-            text = "the temperature is not 1 and the service returns raw logprobs, so the rows are trained as if sampled at 1, which biases the gradient: set sampling.temperature to 1"
-            warn("logprobs-raw", text, CreditWarning)
+        if hiding := next(filter(_hides_temperature, kept), None):
+            text = "the temperature is not 1 and the service returns raw logprobs, so the rows would be trained as if sampled at 1, which biases the gradient: set sampling.temperature to 1"
+            _refuse_unless_named(hiding, "logprobs-raw", text, stacklevel=2)
         factors = [(len(row["token_ids"]) - 1) * len(kept) if undo_means else 1 for row in kept]
         data = list(map(trainers._tinker, kept, factors))
         self._trained += sum(datum.model_input.length for datum in data)

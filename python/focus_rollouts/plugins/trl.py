@@ -8,7 +8,7 @@ import json
 import math
 import os
 import pathlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _releases
@@ -30,6 +30,7 @@ from ..row import Row
 from ._jobfile import JobFile, refuse, template_keys
 from ._metrics import HAND_OVER, handing_over
 from ._player import Player, received
+from ._pooled import Pooled, weights_of
 from ._replaced import warn_of_replaced
 from ._samples import Sample, scored
 from ._settings import warn_of_unknown
@@ -37,7 +38,7 @@ from ._trl.all_ranks import AllRanks, advice, all_ranks_problems
 from ._trl.check import Check
 from ._trl.lora import MergedLora
 from ._trl.loss import RowsTrainer
-from ._trl.metrics import add_to_table, completions_of, metrics_of_job
+from ._trl.metrics import add_to_table, completions_of, metrics_of_job, weights_of_rewards
 from ._trl.packing import hindrance, unpackable
 from ._trl.peers import connected
 from ._trl.printing import shorten_printing
@@ -50,12 +51,15 @@ from ._trl.settings import (
     SPELLING,
     default_args,
     follow,
+    importance_mode,
     is_script,
     parallelism_problems,
     playing_keys,
+    reads_logprobs,
     scores_several_tasks,
     script_problems,
     uses_local_engine,
+    warn_of_ratios,
 )
 from ._workers import Workers
 
@@ -89,6 +93,7 @@ class _Generated(NamedTuple):
     """What the main process hands to all ranks."""
 
     metrics: dict[str, float]
+    weights: dict[str, float]  # In an evaluation, the number of rollouts of each mean.
     policy: PolicyDescription  # The field `policy` of the job's description.
     comparable: bool  # True if each trained token has a logprob at the trainer's temperature.
 
@@ -220,6 +225,10 @@ class FocusTrainer(RowsTrainer):
         self._may_advise_all_ranks = can_share and not all_ranks
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
+        self._player.reads_logprobs = reads_logprobs(args)
+        self._evaluated = Pooled()
+        self.vllm_importance_sampling_mode = importance_mode(args, file)
+        warn_of_ratios(self._warn, args, file)
         self._check = Check(self, self._warn, stops=check_logprobs)
         given = playing_keys(args, file, "train", args.num_generations) | template_keys(args.chat_template_kwargs)
         warn_of_replaced(self._warn, file, given, SPELLING)
@@ -272,19 +281,25 @@ class FocusTrainer(RowsTrainer):
             # generation is then saved.
             (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
 
-    def _evaluating(self, name: str) -> contextlib.AbstractContextManager[None]:
+    @contextlib.contextmanager
+    def _evaluating(self, name: str) -> Iterator[None]:
         # The trainer has loaded older weights, but still counts the last step. They must not replace that step's result.
         if self.args.load_best_model_at_end and self.state.best_model_checkpoint and not self.is_in_train:
             name = f"{name}, with the best checkpoint"
-        return self._player.evaluating(name)
+        self._evaluated = Pooled()
+        with self._player.evaluating(name):
+            yield
+        # TRL would log the mean of the batches, in which each rollout of a short last batch counts more.
+        for metric, value in self._evaluated.take().items():
+            Internals(self).metrics["eval"][metric] = [value]
 
     def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
         mode, size = ("train", self.num_generations) if self.model.training else ("eval", self.num_generations_eval)
         tasks = gather_object(inputs)[::size]
         self._send_weights()
-        metrics, policy, comparable = self._serve_and_generate(mode, size, tasks)
+        metrics, weights, policy, comparable = self._serve_and_generate(mode, size, tasks)
         samples, self._undealt = self._undealt, []
-        self._note(mode, metrics)
+        self._note(mode, metrics, weights)
         if mode == "train":
             self._check.begin(policy, own_sampler=bool(self._sampler), comparable=comparable)
         # TRL masks a completion only if its last token does not end a reply (`is_truncated` in grpo_trainer.py). So a
@@ -344,7 +359,8 @@ class FocusTrainer(RowsTrainer):
                 add_to_table(self, [one for group in completions for one in group])
             self._undealt = [sample for group in groups for rollout in scored(group) for sample in rollout]
             comparable = self._check.can_compare(self._undealt)
-        return _Generated(metrics, job.describe()["policy"], comparable)
+        weights = weights_of(metrics, groups) | weights_of_rewards(completions) if mode == "eval" else {}
+        return _Generated(metrics, weights, job.describe()["policy"], comparable)
 
     def _send_weights(self) -> None:
         """Gives the sampler the weights of the current step.
@@ -404,7 +420,7 @@ class FocusTrainer(RowsTrainer):
 
         If the job makes the warning an error, each rank that calls this method raises it.
         """
-        if self.accelerator.is_main_process or self._player.file.section("warnings").get(code) == "error":
+        if self.accelerator.is_main_process or self._player.file.action_of(code) == "error":
             self._player.warn(code, text)
 
     def _explain_repeats(self, job: Job) -> None:
@@ -439,7 +455,7 @@ class FocusTrainer(RowsTrainer):
         local = {"policy.kind": file.section("policy").get("kind", "local"), "policy.model": self._folder}
         return (local if uses_local_engine(file) else {}) | template_keys(variables)
 
-    def _note(self, mode: str, metrics: dict[str, float]) -> None:
+    def _note(self, mode: str, metrics: dict[str, float], weights: dict[str, float]) -> None:
         """Adds the metrics of a generation to TRL's log.
 
         The metric `seconds/hand_over` is held back until the sequences have been dealt out to the ranks.
@@ -451,6 +467,10 @@ class FocusTrainer(RowsTrainer):
                 log[name].append(value)
         if mode == "train":
             self.state.num_input_tokens_seen += metrics["num_tokens"]
+        else:
+            self._evaluated.add(
+                {name: metrics[name] for name in metrics.keys() - {"num_tokens", *self._hand_over}}, weights
+            )
         log["num_tokens"] = [self.state.num_input_tokens_seen]
 
 

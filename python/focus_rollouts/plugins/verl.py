@@ -38,6 +38,7 @@ from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._metrics import Means, handing_over
 from ._player import Player
+from ._pooled import Pooled, weights_of
 from ._prompts import task_prompt
 from ._replaced import warn_of_replaced
 from ._samples import Sample, completed, has_agent_scores, scored
@@ -128,16 +129,17 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         if file.tree:
             for text in tree_warnings(settings):
                 self._player.warn("loss-unweighted", text, CreditWarning)
-        for text in staleness_warnings(settings, file) if is_asynchronous(settings) else ():
-            self._player.warn("staleness-uncorrected", text, CreditWarning)
-        self._reads_logprobs = reads_logprobs(settings)
+        for code, text in staleness_warnings(settings, file) if is_asynchronous(settings) else ():
+            self._player.warn(code, text, CreditWarning)
+        self._player.reads_logprobs = reads_logprobs(settings)
         self._asynchronous: Asynchronous | None = None  # `_training` sets it for an asynchronous trainer.
         self._row_with_arrays: list[Row] = []
         self._calls_of_workers = itertools.count()
         self._updates = _updates.Updates(file)
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
-        self._metrics = {"train": Means(), "val": Means()}
+        self._trained = Means()
+        self._evaluated = Pooled()
         # The width, height and token ids of each image that has been checked.
         self._checked: set[tuple[int, ...]] = set()
 
@@ -174,7 +176,10 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             ended = list(zip(columns, played, strict=True))
             self._put(partition, (version, version), ended)
             _mark_ended(partition, ended)
-        self._metrics[partition].add(metrics, len(groups))
+        if partition == "train":
+            self._trained.add(metrics, len(groups))
+        else:
+            self._evaluated.add(metrics, weights_of(metrics, groups))
 
     @contextlib.contextmanager
     def _training(self, trainer: PPOTrainer) -> Iterator[None]:
@@ -184,7 +189,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             with contextlib.closing(self._player) if self._player.file.has_workers else contextlib.nullcontext():
                 yield
             return
-        stream = Stream(self._player, functools.partial(self._keys, "train"), reads_logprobs=self._reads_logprobs)
+        stream = Stream(self._player, functools.partial(self._keys, "train"))
         self._asynchronous = Asynchronous(trainer, stream)
         with contextlib.closing(stream):
             self._asynchronous.wait_for_weights()
@@ -226,7 +231,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
     def _take_metrics(self, partition: str, prefix: str) -> dict[str, float]:
         if self._asynchronous and partition == "train":
             return self._asynchronous.step_metrics()
-        return self._metrics[partition].take(prefix)
+        return (self._trained if partition == "train" else self._evaluated).take(prefix)
 
     def _rehearse(self) -> None:
         files = self.config.data.train_files

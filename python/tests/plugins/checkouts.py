@@ -4,14 +4,13 @@ import dataclasses
 import enum
 import os
 import sys
-import warnings
 from types import SimpleNamespace
 from unittest import mock
 
 import msgspec
 import runs
 import torch
-from focus_rollouts import CreditWarning, Run, filled, trainers, weighted
+from focus_rollouts import Run, filled, trainers, weighted
 from theirs import SIZE, GradientTest, batches, filler_scale, kept, load, padded
 from transformers import AutoModelForCausalLM
 
@@ -46,8 +45,7 @@ class SlimeTest(GradientTest):
 
     def test_a_penalty_for_length(self):
         rows = kept(Run(runs.flaky(runs.SOFT)).groups())
-        with warnings.catch_warnings(action="ignore", category=CreditWarning):
-            self.assert_gradient(rows, self.advantages(rows))
+        self.assert_gradient(rows, self.advantages(rows))
 
 
 class NeMoTest(GradientTest):

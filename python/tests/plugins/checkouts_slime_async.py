@@ -14,7 +14,7 @@ import torch
 from async_contract import LOGPROB_GAP, AsyncContract, Scene
 from checkouts_slime_plugin import EvalDatasetConfig, Flags, check_reward_nonzero_std, parsed, plugin
 from contract import SIZE
-from focus_rollouts import CreditWarning, trainers
+from focus_rollouts import CreditWarning, JobError, trainers
 from focus_rollouts.plugins._slime.rounds import started
 from plugged import MODEL, PluginTest, without
 from slime_training import Actor, FullyAsync, OneStepOff, SlimeTraining, get
@@ -227,8 +227,8 @@ class VersionsTest(Slime):
         self.train(Scene(steps=5), {"use_critic": True, "num_critic_only_steps": 2})
         self.assert_versions([1, 2, 3])
 
-    def test_a_loss_without_a_correction_is_warned_of(self):
-        with self.assertWarnsRegex(CreditWarning, r"add --use-tis \[staleness-uncorrected\]"):
+    def test_a_loss_without_a_correction_is_refused(self):
+        with self.assertRaisesRegex(JobError, r"add --use-tis.*\[staleness-uncorrected\]"):
             self.train(Scene(), {"use_tis": False})
 
 

@@ -19,7 +19,7 @@ from unittest import mock
 
 import numpy
 import runs
-from focus_rollouts import Batch, Job, Run, info, trainable, weighted
+from focus_rollouts import Batch, Job, JobError, Run, info, trainable, weighted
 from focus_rollouts.plugins import _metrics, _samples
 
 MODEL = str(runs.REPOSITORY / "policy/tinylm/model")
@@ -45,7 +45,7 @@ JOB = {
     "reward": "reward.py",
     "search": {"kind": "group", "size": 7},
     "python": {"workers": 1},  # by default, each job would start one Python for each core
-    "warnings": {"key-replaced": "ignore"},  # each trainer replaces search.size
+    "warnings": {"key-unused": "ignore"},  # each trainer replaces search.size
 }
 TREE = "search={kind: tree-grpo}"
 BY_TOKEN = f"credit={pathlib.Path(__file__).with_name('by_token.py')}"
@@ -145,8 +145,8 @@ class PluginTest(unittest.TestCase):
         size, temperature, length: the names of those settings.
         """
         with warnings.catch_warnings(record=True, action="always") as caught:
-            start(["warnings.key-replaced=show", "sampling={temperature: 0.3, top_p: 1}", "agent.max_tokens=20"])
-        [told] = [str(one.message) for one in caught if "[key-replaced]" in str(one.message)]
+            start(["warnings={key-replaced: show}", "sampling={temperature: 0.3, top_p: 1}", "agent.max_tokens=20"])
+        told = " ".join(str(one.message) for one in caught if "replaces keys" in str(one.message))
         self.assertCountEqual(
             re.findall(r"(\S+) is (\S+) in the job, and the trainer uses (\S+) \(set (\S+)\)", told),
             [
@@ -155,7 +155,9 @@ class PluginTest(unittest.TestCase):
                 ("agent.max_tokens", "20", "12", length),
             ],
         )
-        start(["warnings.key-replaced=error", "search.size=4", "sampling.temperature=0.9", "agent.max_tokens=8"])
+        with self.assertRaisesRegex(JobError, r"sampling.temperature is 0.3.*\[key-replaced\]"):
+            start(["sampling.temperature=0.3"])
+        start(["warnings.key-unused=error", "search.size=4", "sampling.temperature=0.9", "agent.max_tokens=8"])
 
     def assert_only_its_default_passes(self, start, default, changed, release, name):
         """`start(value)` must make a trainer whose release has a setting `name` that the plug-in does not know."""

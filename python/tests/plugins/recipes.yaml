@@ -371,7 +371,7 @@
   moved:
     algorithm.adv_estimator: grpo
     +actor_rollout_ref.rollout.custom.agent_framework.gateway_count: 8
-  job: {credit: grpo}
+  job: {credit: grpo, warnings: {staleness-uncorrected: ignore}}
 
 - name: slime's tau-bench
   trainer: slime
@@ -488,7 +488,7 @@
     --custom-rm-path: generate.reward_func
     --use-session-server: true
     --tito-model: glm47
-  job: {player: {kind: program, agent: mini-swe-agent}, credit: grpo}
+  job: {player: {kind: program, agent: mini-swe-agent}, credit: grpo, warnings: {staleness-uncorrected: ignore}}
 
 - name: SkyRL's search
   trainer: SkyRL

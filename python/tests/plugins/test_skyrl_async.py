@@ -89,7 +89,7 @@ class WithoutWorkers(SkyRLTrainerTest):
     def warned(self, *settings, **more):
         with warnings.catch_warnings(record=True, action="always") as caught:
             self.prepare(TASKS, *settings, server="unused", **more)
-        return [str(one.message) for one in caught if "[staleness-uncorrected]" in str(one.message)]
+        return [str(one.message) for one in caught if "judges only that part" in str(one.message)]
 
 
 if not _releases.is_at_least(_releases.SKYRL[0], (0, 5)):
@@ -103,7 +103,10 @@ else:
 
     class SettingsTest(WithoutWorkers):
         def test_a_loss_must_correct_single_tokens(self):
-            self.assertRegex(*self.warned(REINFORCE), "as if the present ones had sampled them")
+            with self.assertRaisesRegex(
+                JobError, r"as if the present ones had sampled them.*\[staleness-uncorrected\]"
+            ):
+                self.warned(REINFORCE)
             by_token = f"{CORRECTION}.tis_ratio_type=token"
             mask = [f"{CORRECTION}.token_mask_is_threshold_{end}" for end in ("low=0.5", "high=2.0")]
             for settings in (
@@ -139,7 +142,10 @@ else:
         def test_raw_logprobs_are_refused_if_the_loss_reads_them(self):
             server = self.serve("--logprobs-mode=raw")
             with warnings.catch_warnings(action="ignore"):
-                self.assertEqual(len(self.train(self.prepare(TASKS, REINFORCE, server=server))), 1)
+                uncorrected = self.prepare(
+                    TASKS, REINFORCE, server=server, set=["warnings.staleness-uncorrected=ignore"]
+                )
+                self.assertEqual(len(self.train(uncorrected)), 1)
                 with self.assertRaisesRegex(JobError, "those of temperature 1"):
                     self.train(self.prepare(TASKS, server=server))
 

@@ -4,7 +4,7 @@ import itertools
 import warnings
 from types import SimpleNamespace
 
-from focus_rollouts import CreditWarning
+from focus_rollouts import CreditWarning, JobError
 from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._slime import settings
 from focus_rollouts.plugins._slime.rounds import Rounds
@@ -29,6 +29,8 @@ HELD_OUT = SimpleNamespace(
     metadata_key=None,
     inject_metadata=lambda _: {"data_source": "numbers"},
 )
+
+SHOWS_STALENESS = "warnings.staleness-uncorrected=show"
 
 # The reward of the first task breaks, and the second task stays open until the test ends.
 FIRST_BREAKS = """
@@ -86,7 +88,7 @@ class RoundsTest(PluginTest):
         return {version for row in self.rows(run) for version in row["span_version"] if version}
 
     def test_a_round_of_train_async_has_the_version_of_its_engines(self):
-        self.start(use_tis=False)
+        self.start(SHOWS_STALENESS, use_tis=False)
         self.engine.label(1)
         with warnings.catch_warnings(action="error", category=CreditWarning):
             logs = [self.rounds.train(5, self.source).metrics]
@@ -97,6 +99,13 @@ class RoundsTest(PluginTest):
         logs.append(self.rounds.train(7, self.source).metrics)
         self.assertEqual([log["focus/staleness/max"] for log in logs], [0, 1, 1])
         self.assertEqual((self.versions("train-1"), self.versions("eval-test-1")), ({"5", "6"}, {"6"}))
+
+    def test_older_weights_without_a_correction_are_refused(self):
+        self.start(use_tis=False)
+        self.engine.label(1)
+        self.rounds.train(5, self.source)
+        with self.assertRaisesRegex(JobError, r"add --use-tis.*\[staleness-uncorrected\]"):
+            self.rounds.train(6, self.source)
 
     def test_engines_without_the_checkpoint_do_not_reset_the_state_of_the_job(self):
         self.start(BY_TOKEN)
@@ -120,7 +129,7 @@ class RoundsTest(PluginTest):
 
     def test_a_worker_stays_when_an_engine_is_replaced_under_open_groups(self):
         worker, address = self.worker()
-        self.start(use_tis=False, focus_workers={"listen": address})
+        self.start(SHOWS_STALENESS, use_tis=False, focus_workers={"listen": address})
         self.engine.label(1)
         with self.assertWarnsRegex(CreditWarning, "add --use-tis"):
             outputs = [self.rounds.train_fully_async(number, self.source) for number in (0, 1)]
@@ -163,4 +172,4 @@ class SettingsTest(PluginTest):
         ]:
             with self.subTest(flags=flags, is_one_version=is_one_version):
                 texts = staleness_warnings("slime", Flags(**flags), file, is_one_version=is_one_version)
-                self.assertEqual([text.split(": ", 1)[1] for text in texts], advice)
+                self.assertEqual([text.split(": ", 1)[1] for _, text in texts], advice)

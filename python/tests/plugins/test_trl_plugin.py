@@ -15,7 +15,7 @@ from focus_rollouts import JobError, arrays, info, old_logprobs, trainable, weig
 from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._trl.loss import RowsTrainer
 from focus_rollouts.plugins._trl.passes import Sorted
-from focus_rollouts.plugins._trl.settings import KNOWN, settings_of
+from focus_rollouts.plugins._trl.settings import KNOWN, settings_of, warn_of_ratios
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import IA3Config, LoraConfig, get_peft_model
 from plugged import (
@@ -515,7 +515,7 @@ class TRLPluginTest(PluginTest):
         self.assertEqual(KNOWN.unknown(names), [])
 
     def test_settings_that_would_give_a_wrong_gradient(self):
-        server = {"use_vllm": True, "vllm_mode": "server"}
+        server = {"use_vllm": True, "vllm_mode": "server", "vllm_importance_sampling_mode": "sequence_truncate"}
         for text, job, config in [
             ("vllm_importance_sampling_mode", [TREE], server),
             ("vllm_structured_outputs_regex", [], {"vllm_structured_outputs_regex": "a+"}),
@@ -524,6 +524,27 @@ class TRLPluginTest(PluginTest):
         ]:
             with self.subTest(config), self.assertRaisesRegex(ValueError, text):
                 self.trainer(set=job, **config)
+
+    def test_several_turns_get_a_ratio_for_each_token(self):
+        for job, mode in [
+            ([], "sequence_mask"),
+            ([TREE], "token_truncate"),
+            (["env=calculator"], "token_truncate"),
+            (["env=calculator", "warnings.ratio-per-sequence=ignore"], "sequence_mask"),
+        ]:
+            self.assertEqual(self.trainer(set=job).vllm_importance_sampling_mode, mode, job)
+        trainer = self.trainer(set=["env=calculator"], vllm_importance_sampling_mode="sequence_truncate")
+        trainer.args.use_vllm = True
+        with self.assertRaisesRegex(JobError, r"'token_truncate'.*\[ratio-per-sequence\]"):
+            warn_of_ratios(trainer._warn, trainer.args, trainer._player.file)
+
+    def test_an_evaluation_logs_means_over_its_rollouts(self):
+        (self.dir / "last.py").write_text("def score(response, n):\n    return float(n == 4)\n")
+        tasks = Dataset.from_list([TASKS[0] | {"n": n} for n in range(5)])
+        config = {"per_device_eval_batch_size": 8, "num_generations_eval": 2}
+        log = self.trainer(set=[f"reward={self.dir / 'last.py'}"], **config).evaluate(tasks)
+        names = "eval_reward", "eval_focus/success/mean", "eval_focus/rollouts"
+        self.assertEqual([log[name] for name in names], [0.2, 0.2, 10])
 
     def test_refusals_come_together_at_the_start(self):
         with self.assertRaisesRegex(ValueError, "importance_sampling_level.*would mix them"):

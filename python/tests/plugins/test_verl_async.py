@@ -25,13 +25,13 @@ class StreamTest(VerlTrainerTest):
     def stream(self, *flags, reads_logprobs=False):
         manager = self.trainer(server=self.serve(*flags)).agent_loop_manager
         self.keys = manager._keys("train")
-        stream = _stream.Stream(manager._player, lambda: self.keys, reads_logprobs=reads_logprobs)
+        manager._player.reads_logprobs = reads_logprobs
+        stream = _stream.Stream(manager._player, lambda: self.keys)
         self.addCleanup(stream.close)
         return stream
 
     def test_raw_logprobs_are_refused_if_the_loss_reads_them(self):
-        with self.assertWarnsRegex(UserWarning, "raw logprobs"):
-            self.stream("--logprobs-mode=raw").release(0)
+        self.stream("--logprobs-mode=raw").release(0)
         with self.assertRaisesRegex(JobError, "those of temperature 1"), warnings.catch_warnings(action="ignore"):
             self.stream("--logprobs-mode=raw", reads_logprobs=True).release(0)
 
@@ -125,13 +125,16 @@ class SettingsTest(VerlTrainerTest):
     def warned(self, *overrides, **more):
         with warnings.catch_warnings(record=True, action="always") as caught:
             self.trainer(*overrides, server="127.0.0.1:1", **more)
-        return [str(one.message) for one in caught if "[staleness-uncorrected]" in str(one.message)]
+        return [str(one.message) for one in caught if "[loss-unweighted]" in str(one.message)]
 
     if _releases.is_at_least(_releases.VERL[0], (0, 10)):
 
         def test_a_loss_must_correct_single_tokens(self):
             by_sequence = "algorithm.rollout_correction.rollout_is=sequence"
-            self.assertRegex(*self.warned(COLOCATED), "as if the present ones had sampled them")
+            with self.assertRaisesRegex(
+                JobError, r"as if the present ones had sampled them.*\[staleness-uncorrected\]"
+            ):
+                self.warned(COLOCATED)
             self.assertRegex(*self.warned(COLOCATED, by_sequence, set=FOLDS), "judges only that part")
             for overrides in [], [COLOCATED, BY_TOKEN], [COLOCATED, by_sequence]:
                 self.assertEqual(self.warned(*overrides), [], overrides)

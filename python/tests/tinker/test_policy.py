@@ -266,15 +266,17 @@ class Loss(WithServer):
         steps = self.server.states[self.trainer.save_state("end").result().path].steps
         self.assertEqual(policy.tokens["tokens/trained"], sum(len(ids) - 1 for step in steps for ids in step))
 
-    def test_raw_logprobs_of_another_temperature_give_a_warning(self) -> None:
+    def test_raw_logprobs_of_another_temperature_are_refused(self) -> None:
         policy = self.policy()
-        for kind, temperature, count in (("raw", 0.7, 1), ("raw", 1, 0), ("tempered", 0.7, 0)):
+        for kind, temperature, is_refused in (("raw", 0.7, True), ("raw", 1, False), ("tempered", 0.7, False)):
             self.server.logprobs = kind
             run = self.play(policy, sampling={"temperature": temperature}, replace=True, set=KEEPS_GROUPS)
             rows: list[Any] = [{**row, "advantages": [1.0] * len(row["token_ids"])} for row in rows_of(run)]
-            with self.subTest(f"{kind} {temperature}"), warnings.catch_warnings(record=True, action="always") as given:
+            refused = (
+                self.assertRaisesRegex(ValueError, r"\[logprobs-raw\]") if is_refused else contextlib.nullcontext()
+            )
+            with self.subTest(f"{kind} {temperature}"), refused:
                 self.assertTrue(policy.data(rows))
-                self.assertEqual([one.filename for one in given if "[logprobs-raw]" in str(one)], [__file__] * count)
 
 
 class Refusals(WithServer):

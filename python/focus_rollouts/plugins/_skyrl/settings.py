@@ -159,24 +159,32 @@ def split_batch_problems(cfg: SkyRLTrainConfig) -> dict[str, object]:
 
 
 def reads_logprobs(cfg: SkyRLTrainConfig) -> bool:
-    """Says whether the loss of the fully asynchronous trainer reads the stored logprobs."""
+    """Says whether the loss reads the stored logprobs."""
     algorithm, correction = cfg.trainer.algorithm, cfg.trainer.algorithm.off_policy_correction
     masks_tokens = None not in (correction.token_mask_is_threshold_low, correction.token_mask_is_threshold_high)
     is_corrected = bool(
         correction.tis_ratio_type or algorithm.use_tis or masks_tokens or _corrections_of_sequences(cfg)
     )
+    if not cfg.trainer.fully_async.enabled:
+        return is_corrected or algorithm.policy_loss_type in ("rollout_is", "dppo")
     # All other losses that this trainer allows have a ratio to them.
     return is_corrected or algorithm.policy_loss_type != "reinforce"
 
 
-def staleness_warnings(cfg: SkyRLTrainConfig, file: JobFile) -> Iterator[str]:
-    """Yields a warning if the loss of the fully asynchronous trainer does not correct for older weights token by token."""
+def staleness_warnings(cfg: SkyRLTrainConfig, file: JobFile) -> Iterator[tuple[str, str]]:
+    """Yields a code and a text if the loss of the fully asynchronous trainer does not correct for older weights token by token."""
     if not cfg.trainer.fully_async.enabled:
         return
     if not reads_logprobs(cfg):
-        yield f"SkyRL trains the tokens of older weights as if the present ones had sampled them: set {_CORRECTION}.tis_ratio_type=token"
+        yield (
+            "staleness-uncorrected",
+            f"SkyRL trains the tokens of older weights as if the present ones had sampled them: set {_CORRECTION}.tis_ratio_type=token",
+        )
     elif file.split and (names := " and ".join(_corrections_of_sequences(cfg))):
-        yield f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: replace {names} with token_mask_is_threshold_low and _high, or with tis_ratio_type=token"
+        yield (
+            "loss-unweighted",
+            f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: replace {names} with token_mask_is_threshold_low and _high, or with tis_ratio_type=token",
+        )
 
 
 def _corrections_of_sequences(cfg: SkyRLTrainConfig) -> list[str]:

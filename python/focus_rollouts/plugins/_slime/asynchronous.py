@@ -22,7 +22,6 @@ from .._player import Player
 from .._samples import scored
 from .._stream import Group, Stream, job_problems
 from . import tasks
-from .rules import reads_logprobs
 from .samples import Played, passes_filter
 from .trainer import DataSource, Limits, TheirSample, Trainer
 from .versions import Versions
@@ -65,7 +64,7 @@ class Asynchronous:
             self._end_stream()
         self._keys = keys
         if not self._stream:
-            self._stream = Stream(self._player, lambda: self._keys, reads_logprobs=reads_logprobs(self._trainer.args))
+            self._stream = Stream(self._player, lambda: self._keys)
         self._stream.release(version)
         try:
             yield

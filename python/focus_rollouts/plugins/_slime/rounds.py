@@ -19,7 +19,7 @@ from .._settings import warn_of_unknown
 from . import engines, tasks
 from .asynchronous import Asynchronous
 from .engines import Engines
-from .rules import SPELLING, for_rewards, sampling, staleness_warnings
+from .rules import SPELLING, for_rewards, reads_logprobs, sampling, staleness_warnings
 from .samples import Converter, Played, passes_filter
 from .trainer import DataSource, Trainer
 from .versions import Versions
@@ -48,6 +48,7 @@ class Rounds:
         refuse(trainer.name, trainer.follow(self.file))
         out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
         self.player = Player(self.file, out, program, getattr(args, "focus_workers", None))
+        self.player.reads_logprobs = reads_logprobs(args)
         given = self.file.training(sampling(args)) | template_keys(args.apply_chat_template_kwargs)
         warn_of_replaced(self.player.warn, self.file, given, SPELLING)
         warn_of_unknown(self.player.warn, self.file, trainer.releases)
@@ -177,5 +178,5 @@ class Rounds:
         }
 
     def _warn_of_staleness(self, *, is_one_version: bool) -> None:
-        for text in staleness_warnings(self.trainer.name, self.args, self.file, is_one_version=is_one_version):
-            self.player.warn("staleness-uncorrected", text, CreditWarning)
+        for code, text in staleness_warnings(self.trainer.name, self.args, self.file, is_one_version=is_one_version):
+            self.player.warn(code, text, CreditWarning)

@@ -114,19 +114,30 @@ def reads_logprobs(args: Namespace) -> bool:
     return bool(args.use_tis or args.use_rollout_logprobs)
 
 
-def staleness_warnings(trainer: str, args: Namespace, file: JobFile, *, is_one_version: bool) -> Iterator[str]:
-    """Yields a warning if the loss does not correct for older weights token by token.
+def staleness_warnings(
+    trainer: str, args: Namespace, file: JobFile, *, is_one_version: bool
+) -> Iterator[tuple[str, str]]:
+    """Yields a code and a text if the loss does not correct for older weights token by token.
 
     is_one_version: says that the same weights sample a whole round. --keep-old-actor keeps only one older version.
     """
     if not reads_logprobs(args) and not (is_one_version and args.keep_old_actor):
-        yield f"{trainer} trains the tokens of older weights as if the present ones had sampled them: add --use-tis"
+        yield (
+            "staleness-uncorrected",
+            f"{trainer} trains the tokens of older weights as if the present ones had sampled them: add --use-tis",
+        )
     if not file.split:
         return
     if args.use_opsm:
-        yield f"{PART_OF_A_ROLLOUT}, so the mask of --use-opsm judges only that part: remove that flag"
+        yield (
+            "loss-unweighted",
+            f"{PART_OF_A_ROLLOUT}, so the mask of --use-opsm judges only that part: remove that flag",
+        )
     # The trainer's example for --custom-tis-function-path reads these keys from the file of --custom-config-path.
     levels = {"tis_level": args.use_tis, "rs_level": args.use_tis and getattr(args, "use_rs", False)}
     for key, is_used in levels.items():
         if is_used and getattr(args, key, None) in ("sequence", "geometric"):
-            yield f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: set `{key}: token`"
+            yield (
+                "loss-unweighted",
+                f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: set `{key}: token`",
+            )

@@ -106,6 +106,14 @@ def metrics_of_job(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
     return {"reward_std": 0.0} | known if "reward" in known else known
 
 
+def weights_of_rewards(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
+    """Returns, for the metrics of each reward function, the number of rollouts to which it has given a number."""
+    counts = collections.Counter(
+        name for group in groups for one in group for name, value in one.rewards if not math.isnan(value)
+    )
+    return {f"rewards/{name}/{kind}": count for name, count in counts.items() for kind in ("mean", "std")}
+
+
 def is_zero(spread: float) -> bool:
     return spread <= 1e-8  # the tolerance of torch.isclose
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import inspect
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from transformers import PreTrainedModel, TrainingArguments
@@ -211,6 +211,33 @@ def follow(args: GRPOConfig, more: Mapping[str, object], file: JobFile) -> dict[
         | {
             f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate": corrected
             and file.tree
-            and args.vllm_importance_sampling_mode not in ("token_mask", "token_truncate"),
+            and not importance_mode(args, file).startswith("token"),
         }
     )
+
+
+def importance_mode(args: GRPOConfig, file: JobFile) -> str:
+    """Returns the `vllm_importance_sampling_mode` of the training.
+
+    TRL's default multiplies the ratios of a whole sequence. With the usual drift of 0.02 for a token, a rollout of 1,100
+    tokens then keeps a quarter of its weight, and a short one all of it.
+    """
+    mode: str = args.vllm_importance_sampling_mode
+    is_replaced = mode == "sequence_mask" and file.has_several_turns and file.action_of("ratio-per-sequence") == "error"
+    return "token_truncate" if is_replaced else mode
+
+
+def warn_of_ratios(warn: Callable[[str, str], None], args: GRPOConfig, file: JobFile) -> None:
+    """Gives `ratio-per-sequence` if rollouts of several turns get one importance ratio for each training sequence."""
+    mode = importance_mode(args, file)
+    if args.use_vllm and args.vllm_importance_sampling_correction and file.has_several_turns and "sequence" in mode:
+        warn(
+            "ratio-per-sequence",
+            f"vllm_importance_sampling_mode={mode!r} multiplies the ratios of all turns, so long rollouts lose most of their weight: set it to 'token_truncate'",
+        )
+
+
+def reads_logprobs(args: GRPOConfig) -> bool:
+    """Says whether TRL's loss reads the logprobs of the sampler."""
+    is_corrected = args.use_vllm and args.vllm_importance_sampling_correction
+    return bool(is_corrected or args.off_policy_mask_threshold is not None)

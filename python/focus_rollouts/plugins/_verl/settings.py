@@ -41,6 +41,7 @@ _TO_REWARD, _TO_ENV = (
     "it would have no effect; move it to `reward` of the job",
     "it would have no effect; move it to `env` and `agent` of the job",
 )
+_TO_LIMITS = "it would have no effect; move it to `env.limits.{}` of the job"
 
 SPELLING = Spelling(
     size=f"{_ROLLOUT}.n",
@@ -80,8 +81,7 @@ KNOWN = Known(
             multi_stage_wake_up router_config_path skip_tokenizer_init moe_load_balance_metrics_interval quantization* mtp qat engine_kwargs
             sglang_engine_mode limit_images checkpoint_engine checkpoint_manager_class trace profiler prometheus server disaggregation
             ray_actor_max_concurrency prefix_cache_namespace val_kwargs.do_sample agent.num_workers agent.custom_async_server
-        {_ROLLOUT}.multi_turn: enable format max_parallel_calls max_tool_response_length tool_response_truncate_side
-            use_inference_chat_template tokenization_sanity_check_mode
+        {_ROLLOUT}.multi_turn: enable format use_inference_chat_template tokenization_sanity_check_mode
         data: tokenizer use_shm train_files val_files *_max_samples prompt_key *_batch_size return_* shuffle seed dataloader_num_workers
             validation_shuffle filter_overlong_prompts* truncation trust_remote_code custom_cls custom_dataloader
             image_patch_size image_key video_key audio_key
@@ -123,6 +123,9 @@ KNOWN = Known(
         Only(
             f"{_ROLLOUT}: custom agent.default_agent_loop agent.agent_loop_config_path", _TO_ENV, ["single_turn_agent"]
         ),
+        Only(f"{_ROLLOUT}.multi_turn.max_parallel_calls", _TO_LIMITS.format("turn_calls"), [1]),
+        Only(f"{_ROLLOUT}.multi_turn.max_tool_response_length", _TO_LIMITS.format("result_bytes"), [256]),
+        Only(f"{_ROLLOUT}.multi_turn.tool_response_truncate_side", "it would have no effect; remove it", ["middle"]),
         Only(f"{_ROLLOUT}.name", "focus calls the servers itself; use vllm or sglang", ["vllm", "sglang", "???"]),
         Only(
             f"{_ROLLOUT}.disaggregation.enabled", "focus calls the servers itself; do not separate prefill from decode"
@@ -233,12 +236,18 @@ def _corrects_sequences(settings: Mapping[str, Any]) -> bool:
     return any("seq" in (settings.get(f"{_CORRECTION}.{key}") or "") for key in ("rollout_is", "rollout_rs"))
 
 
-def staleness_warnings(settings: Mapping[str, Any], file: JobFile) -> Iterator[str]:
-    """Yields a warning if the loss of an asynchronous trainer does not correct for older weights token by token."""
+def staleness_warnings(settings: Mapping[str, Any], file: JobFile) -> Iterator[tuple[str, str]]:
+    """Yields a code and a text if the loss of an asynchronous trainer does not correct for older weights token by token."""
     if not reads_logprobs(settings):
-        yield f"verl trains the tokens of older weights as if the present ones had sampled them: set {_CORRECTION}.rollout_is=token"
+        yield (
+            "staleness-uncorrected",
+            f"verl trains the tokens of older weights as if the present ones had sampled them: set {_CORRECTION}.rollout_is=token",
+        )
     elif _corrects_sequences(settings) and file.split:
-        yield f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: set {_CORRECTION}.rollout_is and rollout_rs to a mode of single tokens"
+        yield (
+            "loss-unweighted",
+            f"{PART_OF_A_ROLLOUT}, so its ratio or mask judges only that part: set {_CORRECTION}.rollout_is and rollout_rs to a mode of single tokens",
+        )
 
 
 def _asynchronous_problems(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
