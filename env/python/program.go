@@ -130,7 +130,7 @@ func (p *Playing) MistakeTurn() *int { return scoring.MistakeTurn(p.returned.Mis
 func (p *Playing) Metrics() rollout.Metrics { return p.returned.Metrics }
 
 // Output returns what the function has returned, as a text. If that is neither a reward nor None, noReward says
-// so. A text such as "0.5" gives both a reward and noReward. Call it after Wait.
+// so. A pair such as (3, 5) gives both a reward and noReward. Call it after Wait.
 func (p *Playing) Output() (text, noReward string) { return p.returned.Output, p.returned.NoReward }
 
 // Wait returns the reward that the function has returned, or nil. The end of ctx cancels the function. If it

@@ -42,7 +42,7 @@ def tree():
 
 SHORT = "agent.max_tokens=9"
 SOFT = "credit={kind: grpo, overlong: soft, soft_overlong: {max: 16, buffer: 12}}"
-FLAKY = f"reward={pathlib.Path(__file__).with_name('flaky_reward.py')}"
+FLAKY = f"reward={{path: {pathlib.Path(__file__).with_name('flaky_reward.py')}, on_error: skip}}"
 
 
 def flaky(*settings):

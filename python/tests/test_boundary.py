@@ -228,11 +228,11 @@ class Boundary(ObjectTest):
         self.assertEqual(self.played(env=Env).summary()["mean_reward"], 2)
 
     def test_a_converted_value_is_named_once(self):
-        verdicts = iter(["0.5", "0.25", "0.75"])
+        verdicts = iter([(0.5, 1), (0.25, 1), (0.75, 1)])
         run = self.played(reward=lambda response: next(verdicts), tasks=["Go on."] * 3, out="run")
         self.assertEqual(run.summary()["mean_reward"], 0.5)
         (warning,) = self.converted("run")
-        self.assertRegex(warning, r"returned '0\.\d+' as its score.* float\(text\)")
+        self.assertRegex(warning, r"returned \(0\.\d+, 1\) as its score.* first value")
 
     def test_numbers_and_flags_of_arrays_count_as_those_of_python(self):
         def rows(make):

@@ -251,7 +251,8 @@ def score(response):
 class EvaluationTest(InFolder):
     def job(self, **keys):
         tasks = [{"prompt": "Play"}]
-        return self.enterContext(Job(tasks=tasks, reward=score, policy=self.policy, out="run", **keys))
+        reward = {"path": score, "on_error": "skip"}
+        return self.enterContext(Job(tasks=tasks, reward=reward, policy=self.policy, out="run", **keys))
 
     def test_it_is_a_run_that_no_batch_has(self):
         job = self.job()

@@ -69,7 +69,7 @@ class JobTest(unittest.TestCase):
             "reward: score.py\npolicy: tinylm\nagent: {max_tokens: 4}\nrun: {retries: -1, give_up_after: 4}\n"
         )
         for statement, advice in (
-            ("typo", "A resume cannot help"),
+            ("typo", "give the training a new `out`"),
             ("raise ConnectionError", "start the training again"),
         ):
             (self.dir / "score.py").write_text(f"def score(response):\n    {statement}\n    return 1\n")

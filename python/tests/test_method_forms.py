@@ -101,7 +101,7 @@ class Forms(ObjectTest):
         job = {"policy": {"kind": "scripted", "path": "walk.yaml"}, "search": {"size": 1}, "tasks": ["Go on."]}
         with contextlib.redirect_stderr(io.StringIO()), warnings.catch_warnings(action="ignore"):
             self.ran = play(job if "player" in keys else job | {"env": Walk}, quiet=True, **keys)
-        self.told = warnings_of(self.ran, "value-converted", "program-reward")
+        self.told = warnings_of(self.ran, "value-converted")
         return next(iter(self.ran.episodes()))
 
     def credited(self, **keys):
@@ -351,8 +351,8 @@ class Programs(Forms):
             (np.float32(0.5), READ, 0.5),
             ([0.5], READ, 0.5),
             ({"reward": True}, READ, 1),
-            ("0.5", NAMED, 0.5),
-            ({"reward": "0.5"}, NAMED, 0.5),
-            ((3, 5), NAMED, 3),
+            ("0.5", REFUSED, None),
+            ({"reward": "0.5"}, REFUSED, None),
+            ((3, 5), REFUSED, None),
         ]
-        self.check(table, lambda value: self.returning(value).reward, "the function returned .* counts as its reward")
+        self.check(table, lambda value: self.returning(value).reward, "")

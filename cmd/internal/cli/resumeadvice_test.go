@@ -26,18 +26,19 @@ import (
 	"focus/internal/testkit/slowtest"
 )
 
-// failingJob returns a job whose reward, step or command runs the statement, until pass is called.
+// failingJob returns a job whose reward, step or command runs the statement, until pass is called. It has
+// on_error, so that it gives up only because nothing works.
 func failingJob(t *testing.T, part, statement string) (file string, pass func()) {
 	passed := filepath.Join(t.TempDir(), "passed")
 	fail := fmt.Sprintf("import os\ndef fail():\n    if not os.path.exists(%q):\n        %s\n    return 1\n", passed, statement)
 	var keys string
 	switch part {
 	case "reward":
-		keys = "reward: " + textFile(t, "score.py", fail+"def score(response): return fail()")
+		keys = "reward: {on_error: skip, path: " + textFile(t, "score.py", fail+"def score(response): return fail()") + "}"
 	case "step":
-		keys = "env: " + textFile(t, "game.py", fail+"class Game:\n    def reset(self, **row): pass\n    def step(self, reply): return 'over', fail(), True")
+		keys = "env: {on_error: skip, path: " + textFile(t, "game.py", fail+"class Game:\n    def reset(self, **row): pass\n    def step(self, reply): return 'over', fail(), True") + "}"
 	case "command":
-		keys = "reward: {kind: command, command: [python3, " + textFile(t, "score.py", fail+"fail()") + "]}"
+		keys = "reward: {kind: command, on_error: skip, command: [python3, " + textFile(t, "score.py", fail+"fail()") + "]}"
 	case "program":
 		keys = "reward: exact, player: {kind: program, command: [python3, " + textFile(t, "agent.py", fail+"fail()") + "]}"
 	}
@@ -143,4 +144,33 @@ func TestEachEndOfARunHasAnAnswer(t *testing.T) {
 			assert.ErrorContains(t, outcome(t.Context(), "runs/a", c.sum, c.err), c.advice, c.name)
 		}
 	}
+}
+
+// The test is not parallel, because a worker changes the working directory.
+func TestBrokenCodeOnAWorkerStopsTheJobUntilItHasOnError(t *testing.T) {
+	slowtest.Mark(t)
+	slowtest.NeedPython(t)
+	file, _ := failingJob(t, "reward", "raise ValueError('no number')")
+	dir := newDir(t)
+	runWith := func(onError string) error {
+		plan, err := job.Load(kinds.Builtin(), file, []string{"reward.on_error=" + onError})
+		require.NoError(t, err)
+		worker := cluster.WorkerConfig{Access: queue.Access{Token: "a-token"}, Registry: kinds.Builtin(), Dir: t.TempDir(), Wait: time.Minute, Notice: io.Discard}
+		ctx, stop := context.WithCancel(t.Context())
+		var working sync.WaitGroup
+		defer working.Wait()
+		defer stop()
+		plan.Workers = cluster.NewOwner(cluster.Config{Listen: "127.0.0.1:0", Access: worker.Access, Ready: func(url string) {
+			worker.URL = url
+			working.Go(func() { _, _ = cluster.Work(ctx, worker) })
+		}})
+		_, err = plan.Run(ctx, job.Options{Out: dir, Resume: true})
+		return err
+	}
+
+	err := runWith(`""`)
+	require.True(t, engine.IsBroken(err), "%v", err)
+	assert.Regexp(t, `(?s)on worker .*no number.*The reply was "4"`, err.Error())
+	// The worker has got the new key. It now gives up only because the reward has never worked.
+	assert.ErrorAs(t, runWith("skip"), new(*engine.GaveUpError))
 }

@@ -65,7 +65,7 @@ async def play(row, messages, base_url, api_key):
 	}{
 		{"42", "42", new(42.0)},
 		{"True", "True", new(1.0)},
-		{"'0.5'", "0.5", new(0.5)},
+		{"'0.5'", "0.5", nil},
 		{"'Rome'", "Rome", nil},
 		{"'nan'", "nan", nil},
 		{"10**40", "1" + strings.Repeat("0", 40), nil},
@@ -84,7 +84,6 @@ async def play(row, messages, base_url, api_key):
 			r := newRig(t, Config{Path: file}, Job{Python: host, RewardsOutcome: true})
 			s, err = r.end(t.Context(), x)
 			require.NoError(t, err)
-			assert.Equal(t, c.returns == "'0.5'", strings.Contains(strings.Join(r.warnings.Texts(), ""), "counts as its reward"))
 			assert.Equal(t, c.reward != nil, s.Reason().Scored(), "the job needs a number")
 		})
 	}

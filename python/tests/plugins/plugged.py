@@ -24,7 +24,7 @@ from focus_rollouts.plugins import _metrics, _samples
 
 MODEL = str(runs.REPOSITORY / "policy/tinylm/model")
 FOLDS = [
-    f"env={pathlib.Path(__file__).with_name('talk.py')}",
+    f"env={{path: {pathlib.Path(__file__).with_name('talk.py')}, on_error: skip}}",
     "reward=[]",
     "run.retries=-1",
     "context={kind: summarize, max_prompt_tokens: 64, max_interactions: 1, max_reply_tokens: 8, instruction: Take notes., include_folded_guidance: false}",
@@ -42,7 +42,7 @@ OWN_MANAGER = [
 JOB = {
     "name": "plugged",
     "seed": 1,
-    "reward": "reward.py",
+    "reward": {"path": "reward.py", "on_error": "skip"},
     "search": {"kind": "group", "size": 7},
     "python": {"workers": 1},  # by default, each job would start one Python for each core
     "warnings": {"key-unused": "ignore"},  # each trainer replaces search.size

@@ -76,7 +76,8 @@ func TestUnreadableJudgeGivesNoReward(t *testing.T) {
 			return `{"content": "an answer", "reasoning_content": "private"}`
 		}
 		assert.JSONEq(t, `[{"role": "assistant", "content": "an answer"}]`, gjson.Get(r.Get("messages.1.content").Str, "completion").Raw)
-		if asked.Add(1) == 1 {
+		// The first rollout gets no score, also when the judge is asked again.
+		if isAgain := strings.Contains(r.Get("messages.0.content").Str, "cannot be used"); isAgain || asked.Add(1) == 1 {
 			return `{"content": "I cannot say."}`
 		}
 		return `{"content": "Fine.\nScore: 4"}`

@@ -150,7 +150,7 @@ func TestRehearsalFailsIfMoreThanOneTaskDoes(t *testing.T) {
 	const key = "sk-0123456789abcdefghij"
 	t.Setenv("JUDGE_API_KEY", key)
 	for bad, code := range map[string]int{"d": cmd.ExitDone, "cd": cmd.ExitProblems, "abcd": cmd.ExitProblems} {
-		file := jobFile(t, "name: "+key+"\ntasks: rows.jsonl\nreward: score.py\nsearch: {kind: group, size: 2}\npolicy: {kind: scripted, path: replies.yaml}")
+		file := jobFile(t, "name: "+key+"\ntasks: rows.jsonl\nreward: {path: score.py, on_error: skip}\nsearch: {kind: group, size: 2}\npolicy: {kind: scripted, path: replies.yaml}")
 		var rows []byte
 		for _, answer := range "abcde" {
 			rows = fmt.Appendf(rows, `{"prompt": "Use %s for %c", "answer": "%[2]c"}`+"\n", key, answer)

@@ -109,7 +109,7 @@ func TestAResumedEvaluationKnowsThatTheEnvironmentBroke(t *testing.T) {
 `)
 	rows := textFile(t, "t.jsonl", oneSum+`{"prompt": "0+0", "answer": 0}`)
 	out := newDir(t)
-	args := []string{jobFile(t, twoTokens+"env: "+env+"\ntasks: "+rows), "--out", out, "--resume"}
+	args := []string{jobFile(t, twoTokens+"env: {on_error: skip, path: "+env+"}\ntasks: "+rows), "--out", out, "--resume"}
 	evaluated(t, args...)
 	require.NoError(t, os.Remove(filepath.Join(out, "warnings.json"))) // a killed evaluation has not stored this warning
 	_, _, errs := evaluated(t, args...)

@@ -150,6 +150,6 @@ class Noisy:
             raise ValueError("illegal move")
         return os.urandom(8).hex(), 0.0, self.turns == 2
 `)
-	sum := s.playWithFailures("env=" + s.beside("noisy.py"))
+	sum := s.playWithFailures("env={on_error: skip, path: " + s.beside("noisy.py") + "}")
 	require.Regexp(t, "replay_differs.*ValueError: illegal move", sum.First.Failure)
 }

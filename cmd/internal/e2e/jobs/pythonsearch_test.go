@@ -224,10 +224,11 @@ func TestPythonSearchReleasesWhatItDrops(t *testing.T) {
 func TestPythonSearchTakesNoFailureForAZero(t *testing.T) {
 	s := newSearcher(t, "halves")
 	s.write("score.py", "def score(response):\n    return {'R': 1}[response[-1]]\n")
-	sum := s.play("reward=score.py")
+	const skips = "reward={path: score.py, on_error: skip}"
+	sum := s.play(skips)
 	require.Positive(t, sum.RewardBroke)
 	require.Equal(t, 6*4, sum.Finished, "nothing is branched")
-	sum = s.playWithFailures("reward=score.py", "search.name=compares_rewards")
+	sum = s.playWithFailures(skips, "search.name=compares_rewards")
 	require.Regexp(t, `searches.py:\d+.*node.failed`, sum.First.Failure)
 
 	s.reply = func(scripted.Call, string) string { return "WWWW" }
@@ -282,7 +283,7 @@ func TestPythonSearchDeclaresWhetherItReadsRewards(t *testing.T) {
 
 	s.write("own.py", begin+credit)
 	s.write("flaky.py", "import itertools\ncalls = itertools.count()\ndef score(response):\n    return None if next(calls) == 9 else 1\n")
-	sum := s.playWithFailures("search={path: own.py}", "reward=flaky.py")
+	sum := s.playWithFailures("search={path: own.py}", "reward={path: flaky.py, on_error: skip}")
 	require.Contains(t, fmt.Sprint(sum.Warnings), "reads_rewards = True")
 }
 

@@ -51,7 +51,7 @@ func TestResumeWithOtherCodeIsRefused(t *testing.T) {
 		"\npolicy: tinylm\nsearch: {kind: group, size: 2}\nagent: {max_tokens: 8}\n")
 	args := []string{"run", file}
 	status, _, errs := focus(t, append(args, "--out", dir)...)
-	require.Equal(t, cmd.ExitGaveUp, status, errs)
+	require.Equal(t, cmd.ExitNoScore, status, errs)
 
 	write("rules.py", "def points(text):\n    return len(text)\n")
 	status, _, errs = focus(t, append(args, "--out", dir, "--resume")...)
@@ -60,6 +60,6 @@ func TestResumeWithOtherCodeIsRefused(t *testing.T) {
 	require.Contains(t, errs, "--reuse "+dir)
 
 	sum := ran(t, append(args[1:], "--out", newDir(t), "--reuse", dir)...)
-	require.Zero(t, sum.Replies.Asked, "the new run samples nothing again")
+	require.GreaterOrEqual(t, int(sum.Replies.Replayed), 2, "the group at which the job stopped is not sampled again")
 	require.Equal(t, sum.Finished, sum.Scored)
 }

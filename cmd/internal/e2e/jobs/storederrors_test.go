@@ -21,12 +21,12 @@ func TestAStoredRunShowsTheErrorsThatItsJobHasCounted(t *testing.T) {
 	env := "env=" + textFile(t, "door.py", `class Door:
     def reset(self, prompt): assert prompt == "Walk.", "locked"
     def step(self, reply: str): return "on", 0.0, True`)
-	reward := "reward=" + textFile(t, "score.py", `def score(prompt, response): return 1 if "Walk" in str(prompt) else typo`)
+	reward := "reward={on_error: skip, path: " + textFile(t, "score.py", `def score(prompt, response): return 1 if "Walk" in str(prompt) else typo`) + "}"
 	manager := textFile(t, "notes.py", `def compact(c): return None if "Walk" in str(c.seed) else typo`)
 	for name, c := range map[string]struct{ last, set, message string }{
-		"step":                     {"trip", "seed=0", "NameError"},
+		"step":                     {"trip", "env.on_error=skip", "NameError"},
 		"step scored 0":            {"trip", "env.on_error=zero", "NameError"},
-		"get_reward after a limit": {"stumble", "seed=0", "NameError"},
+		"get_reward after a limit": {"stumble", "env.on_error=skip", "NameError"},
 		"reset":                    {"stop", env, "locked"},
 		"a reward":                 {"stop", reward, "NameError"},
 		"a manager":                {"stop", fmt.Sprintf("context={path: %s, trigger: {kind: turns, every: 1}}", manager), "NameError"},

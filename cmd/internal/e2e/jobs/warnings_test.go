@@ -127,7 +127,7 @@ func TestEachProgramOfAMixtureHasItsOwnWarnings(t *testing.T) {
 }
 
 func TestAnEvaluationGivesABrokenStepItsCode(t *testing.T) {
-	file := shopFile(t, "tasks: two.jsonl, env: game.py")
+	file := shopFile(t, "tasks: two.jsonl, env: {path: game.py, on_error: skip}")
 	const game = "class Game:\n  def reset(self, n): self.n = n\n  def step(self, reply): return '', 1 / self.n, True\n"
 	require.NoError(t, os.WriteFile("game.py", []byte(game), 0o600))
 	require.NoError(t, os.WriteFile("two.jsonl", []byte(`{"prompt": "Shop.", "n": 1}`+"\n"+`{"prompt": "Shop.", "n": 0}`), 0o600))

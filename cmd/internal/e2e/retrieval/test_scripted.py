@@ -101,11 +101,11 @@ class Scripted(unittest.TestCase):
             self.assertEqual(done.returncode, 2)
             self.assertIn(message, done.stderr)
 
-    def test_a_failed_search_gives_no_reward(self):
+    def test_a_failed_search_stops_the_job(self):
         shutil.copytree("index", "damaged")
         [passages] = pathlib.Path("damaged").glob("*.store")
         with passages.open("r+b") as file:  # the index still opens, because its tables are at the end
             file.write(bytes(64))
-        play("damaged")
-        outcomes = {("<search>" in replies(rows)[-1], rows[-1]["reward"]) for rows in rollouts("runs/damaged")}
-        self.assertEqual(outcomes, {(True, None), (False, 0.2)})
+        done = play("damaged")
+        self.assertEqual(done.returncode, 5)
+        self.assertRegex(done.stderr, "The reply was .*<search>")
