@@ -49,11 +49,11 @@ class NoScoreTest(unittest.TestCase):
                 self.assertEqual(rewards(run.rows()), [0, 0, 7, 7])
 
     def test_a_training_gets_no_such_group_and_goes_on_with_on_error(self):
-        with Job(JOB, tasks=ROWS, reward=score, out="run") as job:
+        with Job(JOB, reward=score, out="run") as job:
             state = job.state_dict()
-            self.assertRaisesRegex(NoScoreError, '(?s)"seven".*new `out`', job.batch, groups=2)
-        with Job(JOB, tasks=ROWS, reward={"path": score, "on_error": "zero"}, out="run", state=state) as job:
-            self.assertEqual(rewards(job.batch(groups=2).rows()), [0, 0, 7, 7])
+            self.assertRaisesRegex(NoScoreError, '(?s)"seven".*new `out`', job.play, ROWS)
+        with Job(JOB, reward={"path": score, "on_error": "zero"}, out="run", state=state) as job:
+            self.assertEqual(rewards(job.play(ROWS).rows()), [0, 0, 7, 7])
 
     def test_none_for_a_whole_task_stops_nothing(self):
         with Job(JOB, reward=never_for_words, out="run") as job:

@@ -95,7 +95,7 @@ class Training:
 
     def job_settings(self):
         (self.dir / "failing.py").write_text(FAILING_REWARD)
-        reward = self.dir / "failing.py" if self.scene.fails else []
+        reward = f"{{path: {self.dir / 'failing.py'}, on_error: skip}}" if self.scene.fails else []
         return [f"env={contract.HERE / 'guessing.py'}", f"reward={reward}", *self.scene.job]
 
     def start_server(self):

@@ -119,7 +119,8 @@ class RoundsTest(PluginTest):
 
     def test_a_failed_group_leaves_while_another_group_is_open(self):
         (self.dir / "breaks.py").write_text(FIRST_BREAKS)
-        self.start(f"reward={self.dir / 'breaks.py'}", rollout_batch_size=1, global_batch_size=4)
+        reward = f"reward={{path: {self.dir / 'breaks.py'}, on_error: skip}}"
+        self.start(reward, rollout_batch_size=1, global_batch_size=4)
         self.engine.label(1)
 
         def has_failed_group():

@@ -88,7 +88,7 @@ func learnedFrom(t *testing.T, args ...string) (rows [][]any) {
 func TestARewardOfWeightZeroChangesNoRow(t *testing.T) {
 	t.Parallel()
 	file := kioskJob(t)
-	length, never := rewardIn(file, "length", "0"), rewardIn(file, "never", "1")
+	length, never := rewardIn(file, "length", "0"), rewardIn(file, "never", "1, on_error: skip")
 	own := func(key, name string) string { return "--set=" + key + "=" + filepath.Join(filepath.Dir(file), name) }
 	folding := []string{foldAtLastStep}
 	for name, c := range map[string]struct {
