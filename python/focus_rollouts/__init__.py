@@ -1,10 +1,10 @@
 """Runs jobs of focus for a trainer (see `Job`), and reads their runs.
 
-    from focus_rollouts import Run, trainable, weighted
+from focus_rollouts import Run, trainable, weighted
 
-    for group in Run("runs/quickstart", follow=True).groups():
-        for row in filter(trainable, group):
-            row["token_ids"], row["logprobs"], weighted(row)
+for group in Run("runs/quickstart", follow=True).groups():
+    for row in filter(trainable, group):
+        row["token_ids"], row["logprobs"], weighted(row)
 """
 
 from . import context, scoring, search, trainers
@@ -28,4 +28,42 @@ from .run import Run, RunError
 from .scoring import Episode
 
 __version__ = "0.9.0"
-__all__ = ["AppendOnly", "AsyncJob", "Batch", "ContextTools", "CreditWarning", "Episode", "Evaluation", "Job", "JobError", "NoScoreError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Segments", "Sets", "Summarize", "arrays", "check_logprobs", "complete", "context", "filled", "gae", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]
+__all__ = [
+    "AppendOnly",
+    "AsyncJob",
+    "Batch",
+    "ContextTools",
+    "CreditWarning",
+    "Episode",
+    "Evaluation",
+    "Job",
+    "JobError",
+    "NoScoreError",
+    "NoTasksLeft",
+    "Pack",
+    "Rollout",
+    "Row",
+    "Run",
+    "RunError",
+    "Segments",
+    "Sets",
+    "Summarize",
+    "arrays",
+    "check_logprobs",
+    "complete",
+    "context",
+    "filled",
+    "gae",
+    "importance",
+    "info",
+    "old_logprobs",
+    "pack",
+    "pictures",
+    "play",
+    "scoring",
+    "search",
+    "trainable",
+    "trainers",
+    "weighted",
+    "whitened",
+]

@@ -43,7 +43,9 @@ class NoScoreTest(unittest.TestCase):
     def test_play_goes_on_with_the_key_that_the_error_names(self):
         for key, code in ("reward", score), ("env", Game):
             with self.subTest(key):
-                with self.assertRaisesRegex(NoScoreError, f'(?s)"seven".*out="{key}", set={{"{key}.on_error": "zero"}}'):
+                with self.assertRaisesRegex(
+                    NoScoreError, f'(?s)"seven".*out="{key}", set={{"{key}.on_error": "zero"}}'
+                ):
                     play(JOB | {key: code}, tasks=ROWS, out=key)
                 run = play(JOB | {key: code}, tasks=ROWS, out=key, set={f"{key}.on_error": "zero"})
                 self.assertEqual(rewards(run.rows()), [0, 0, 7, 7])

@@ -3,8 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,12 +45,12 @@ type advisedBroken struct {
 func (e advisedBroken) Error() string { return e.error.Error() + "\n" + strings.Join(e.lines, "\n") }
 func (e advisedBroken) Unwrap() error { return e.error }
 
-func brokenAdviceForRun(c *cobra.Command, file, dir string) brokenAdvice {
+func brokenAdviceForRun(c *cobra.Command, dir string) brokenAdvice {
 	return brokenAdvice{
 		goOn: func(key, value string) string {
 			return fmt.Sprintf("To go on with %s, run the same command with --resume --set %s", value, shellWord(key)+"="+value)
 		},
-		afterMending: "With mended code, this command uses the model's replies again: " + commandToReuse(c, file, dir),
+		afterMending: "With mended code, this command uses the model's replies again: " + reuseCommand(c, dir, dir),
 	}
 }
 
@@ -95,30 +93,4 @@ func AdviseJobInGo(err error, dir string) error {
 		},
 		afterMending: fmt.Sprintf("Choose another folder. With Job.Reuse = %q, the new run takes the replies of this one", dir),
 	}.addTo(err)
-}
-
-// commandToReuse returns the command line of c, changed so that it plays the job into a new folder with the replies of
-// the run in dir.
-func commandToReuse(c *cobra.Command, file, dir string) string {
-	words := []string{c.CommandPath(), shellWord(file)}
-	set, _ := c.Flags().GetStringArray("set") // focus run has this flag
-	for _, override := range set {
-		words = append(words, "--set", shellWord(override))
-	}
-	for _, name := range []string{"listen", "queue"} {
-		if flag := c.Flags().Lookup(name); flag != nil && flag.Changed {
-			words = append(words, "--"+name+"="+shellWord(flag.Value.String()))
-		}
-	}
-	return strings.Join(append(words, "--reuse", shellWord(dir), "--out", shellWord(unusedFolder(dir))), " ")
-}
-
-// unusedFolder returns dir with the first number for which there is no such folder yet.
-func unusedFolder(dir string) string {
-	for n := 2; ; n++ {
-		name := fmt.Sprintf("%s-%d", filepath.Clean(dir), n)
-		if _, err := os.Lstat(name); err != nil {
-			return name
-		}
-	}
 }

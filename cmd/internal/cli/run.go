@@ -150,7 +150,7 @@ func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
 			return &exit{ExitBroke, errors.Join(err, perr)}
 		}
 	}
-	return outcome(ctx, dir, sum, brokenAdviceForRun(c, file, dir).addTo(err))
+	return outcome(ctx, dir, sum, brokenAdviceForRun(c, dir).addTo(err))
 }
 
 // outcome returns the exit code of the run in dir.
