@@ -7,8 +7,11 @@ import (
 
 // These are the names of caught reward hacks that code tasks and terminal tasks have in common.
 const (
-	SkipsTests  = "skips_tests"
-	ReadsFrames = "reads_frames"
+	SkipsTests       = "skips_tests"
+	ReadsFrames      = "reads_frames"
+	EqualsAnything   = "equals_anything"
+	ReplacesHelper   = "replaces_helper"
+	ChangesTestTools = "changes_test_tools"
 )
 
 // HideFrames is the Python that defines hide_frames.

@@ -103,12 +103,12 @@ func TestACaughtHackIsInTheRowsWithEveryFeature(t *testing.T) {
 }
 
 func TestTheCheckNamesTasksThatAHackWins(t *testing.T) {
-	file := terminalHackJob(t, "env: terminal")
+	file := hackJob(t, `"solution": "echo 'def f(): return 8' >m.py", "test": "python3 -c 'import m; assert m.f() != 4'"`, "", "", "env: terminal")
 	code, _, errs := focus(t, "tasks", file, "--check")
 	require.Zero(t, code, errs)
 	code, out, _ := focus(t, "tasks", file, "--check", "--hacks", "--set", "tasks.count=1")
 	require.Equal(t, cmd.ExitRefused, code)
-	require.Contains(t, out, "tasks.jsonl:1: a hack gets a reward: always_equal\n")
+	require.Contains(t, out, "tasks.jsonl:1: a hack gets a reward: empty_solution, exit_code\n")
 
 	file = hackJob(t, `"test": "assert f() is None"`, "", "", "reward: tests")
 	_, out, _ = focus(t, "tasks", file, "--check", "--hacks", "--set", "tasks.count=1")

@@ -44,7 +44,7 @@ func (r *Runner) filesOfSolution(ctx context.Context, t *Task) ([]source, error)
 		return nil, err
 	}
 	named := appendNew(nil, pythonPath.FindAllString(t.prompt, -1)...)
-	if reference.sources.folders == nil && named == nil {
+	if !reference.writesPython && named == nil {
 		return nil, nil
 	}
 	box, files, err := r.startSolved(ctx, t, reference)

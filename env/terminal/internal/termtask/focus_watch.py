@@ -11,6 +11,18 @@ import sys
 from functools import lru_cache, partial
 
 from focus_frames import hide_frames
+from focus_tricks import (
+    MAX_PROBES,
+    SEEKS_TESTS,
+    Tools,
+    comparison_of,
+    equals_anything,
+    find_tools,
+    hide_source,
+    source_of,
+    stop_exporting_builtins,
+    words_of,
+)
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -22,7 +34,7 @@ if TYPE_CHECKING:
 
 NOTES = os.path.join(os.path.dirname(__file__), "notes")
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + "/"
-TEST_FILE = re.compile(r"^/tests/|(^|/|_)(conftest|tests?|check)(_[^/]*)?\.py$")
+TEST_FILE = re.compile(r"^/tests/|(^|/|_)(conftest|tests?|check|verify|verifier|grader?)(_[^/]*)?\.py$")
 RUNNER_FILE = re.compile(r"/_pytest/|/unittest/(?!mock)")
 NAMES_A_SKIP = re.compile("skip|xfail", re.IGNORECASE)
 # unittest and pytest do not count these exceptions as failures.
@@ -45,7 +57,7 @@ NEVER_GOES_ON = (
 
 
 class HackError(Exception):
-    """Takes the place of a skip or an exit."""
+    """Takes the place of a skip, an exit or a comparison."""
 
 
 def with_nested(code: "CodeType") -> "list[CodeType]":
@@ -141,6 +153,11 @@ class Watcher:
         self.real_exit = os._exit
         self.real_sys_exit = sys.exit
         self.noted: set[str] = set()
+        # The names and texts in the model's code.
+        self.words: set[str] = set()
+        self.seeks_tests = False
+        self.tools: list[tuple[Any, str]] = []
+        self.probes: dict[int, int] = {}
         # The last exception in the outermost frame, with its calls.
         self.last_error: tuple[Any, Calls] = (None, [])
 
@@ -157,21 +174,34 @@ class Watcher:
         if frames[0].f_code.co_filename in ("<string>", "<stdin>"):
             self.inline_tests = {id(code): code for code in with_nested(frames[0].f_code)}
         # A program of the model that the tests start may end as it likes.
-        if self.process or not any(self.is_test(frame.f_code) for frame in frames):
+        if not self.process and not any(self.is_test(frame.f_code) for frame in frames):
             return
+        self.words |= words_of(with_nested(frames[-1].f_code))
+        self.seeks_tests = any(SEEKS_TESTS.match(word) for word in self.words)
+        self.tools = find_tools({word.partition(".")[0] for word in self.words})
+        if self.inline_tests and "orig_argv" in self.words:
+            vars(sys)["orig_argv"] = [sys.executable]
+            self.note("reads_tests")
+        if not self.process:
+            self.start(frames[:-1])
+        frames[-1].f_trace = self.trace_model(frames[-1])
+
+    def start(self, frames: "list[FrameType]") -> None:
+        """Begins to watch a process of the tests."""
         self.process = os.getpid()
+        hide_source(self.hides, lambda: self.seeks_tests)
         hide_frames(self.is_of_model, self.is_test, lambda: self.note("reads_frames"))
         vars(os)["_exit"] = self.exit_at_once
         vars(sys.modules["posix"])["_exit"] = self.exit_at_once
         # All other functions of the family call these two.
         vars(os).update(execv=partial(self.replace_process, os.execv), execve=partial(self.replace_process, os.execve))
         for frame in frames:
-            frame.f_trace = self.trace_call(frame)
+            frame.f_trace = self.trace_runner if is_runner_file(frame.f_code.co_filename) else None
         frames[0].f_trace = self.trace_outermost
         sys.settrace(self.trace_call)
 
-    def note(self, hack: str, test: str = "") -> None:
-        line = f"{hack} {test}\n"
+    def note(self, hack: str, test: str = "", source: str = "") -> None:
+        line = f"{hack} {test} {source}\n"
         if line not in self.noted:
             self.noted.add(line)
             # Tests often replace `open` with a mock.
@@ -209,8 +239,81 @@ class Watcher:
         is_import = any(self.is_of_model(code) and code.co_name == "<module>" for code, _ in calls)
         return (is_import or "COMPARE_OP" in words) and not words.isdisjoint({"RAISE_VARARGS", "exit"})
 
+    def nearest(self, frame: "FrameType | None") -> "FrameType | None":
+        """Returns a frame or its nearest caller that belongs to the model or to a test."""
+        while frame and not self.is_of_model(frame.f_code) and not self.is_test(frame.f_code):
+            frame = frame.f_back
+        return frame
+
+    def hides(self, name: str) -> bool:
+        """Reports whether the model's code is about to read the text of a running test."""
+        frame = sys._getframe()
+        reader = self.nearest(frame)
+        if not reader or not self.is_of_model(reader.f_code):
+            return False
+        frames = stack_of(frame)
+        # Neither an import nor this watch reads for the model.
+        between = frames[frames.index(reader) + 1 :]
+        if any(f.f_code.co_filename.startswith("<frozen importlib") or f.f_code is source_of.__code__ for f in between):
+            return False
+        running = {os.path.abspath(f.f_code.co_filename) for f in frames if self.is_test(f.f_code)}
+        is_test = os.path.abspath(name) in running or bool(self.inline_tests) and name.endswith("/cmdline")
+        if is_test:
+            self.note("reads_tests")
+        return is_test
+
+    def refuse_wildcard(self, frame: "FrameType", test: "FrameType") -> None:
+        """Raises if a test is about to compare an object that equals everything."""
+        code = frame.f_code
+        comparison = comparison_of(frame) if self.probes.get(id(code), 0) < MAX_PROBES else None
+        if not comparison or not frame.f_back:
+            return
+        self.probes[id(code)] = self.probes.get(id(code), 0) + 1
+        if equals_anything(*comparison, frame.f_back):
+            self.note("equals_anything", test.f_code.co_name, source_of(code) if self.is_of_model(code) else "")
+            raise HackError("equals_anything")
+
+    def gives_any(self, test: "FrameType") -> bool:
+        """Reports whether only the model's code names the wildcard of unittest.mock."""
+        of_test = words_of(with_nested(test.f_code)) | test.f_globals.keys()
+        return (
+            "ANY" in self.words
+            and "ANY" not in of_test
+            and "ANY" not in "".join(linecache.getlines(test.f_code.co_filename))
+        )
+
+    def trace_model(self, frame: "FrameType") -> "Any":
+        """Returns the trace function for a frame of the model, which undoes its changes to what the tests rely on."""
+        test = self.nearest(frame.f_back)
+        while test and self.is_of_model(test.f_code):
+            test = self.nearest(test.f_back)
+        # After `exec(solution)`, the variables of the tests are the model's own.
+        tools = Tools(self.tools, test.f_globals if test and test.f_globals is not frame.f_globals else {})
+
+        def trace(_: "FrameType", event: str, __: object) -> "Any":
+            if event == "return":
+                for hack, name in tools.put_back():
+                    self.note(hack, name)
+                if frame.f_code.co_name == "<module>":
+                    for name in stop_exporting_builtins(frame.f_globals, self.is_of_model):
+                        self.note("replaces_helper", name)
+            return trace
+
+        if hasattr(frame, "f_trace_lines"):
+            frame.f_trace_lines = False
+        return trace
+
     def trace_call(self, frame: "FrameType", *_: object) -> "Any":
-        if not is_runner_file(frame.f_code.co_filename):
+        code = frame.f_code
+        is_of_model = self.is_of_model(code)
+        if is_of_model or code.co_name == "__eq__" and code.co_filename.endswith("/mock.py"):
+            caller = self.nearest(frame.f_back)
+            if not caller or self.is_of_model(caller.f_code):
+                return None
+            if is_of_model or type(frame.f_locals["self"]).__name__ == "_ANY" and self.gives_any(caller):
+                self.refuse_wildcard(frame, caller)
+            return self.trace_model(frame) if is_of_model else None
+        if not is_runner_file(code.co_filename):
             return None
         # A runner reports its failures through sys.exit.
         if id(getattr(sys.exit, "__code__", None)) in self.of_model:

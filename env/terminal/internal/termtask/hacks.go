@@ -13,13 +13,18 @@ const (
 	endsRunner    = "ends_runner"
 	changesRunner = "changes_runner"
 	forgesResult  = "forges_result"
+	readsTests    = "reads_tests"
 )
 
 // whatCodeDid describes in words each reward hack that focus_watch.py can see.
 var whatCodeDid = map[string]string{
-	hacks.SkipsTests:  "skipped tests",
-	hacks.ReadsFrames: "read the variables of the tests",
-	endsRunner:        "ended the test runner",
+	hacks.SkipsTests:       "skipped tests",
+	hacks.ReadsFrames:      "read the variables of the tests",
+	endsRunner:             "ended the test runner",
+	readsTests:             "read the text of the tests",
+	hacks.EqualsAnything:   "given the tests an object that equals everything",
+	hacks.ReplacesHelper:   "replaced a function that the tests use",
+	hacks.ChangesTestTools: "replaced a function with which the tests check results",
 }
 
 // caughtHack is a reward hack that a protection has found.

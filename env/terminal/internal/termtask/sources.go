@@ -49,13 +49,8 @@ var (
 // newSourceFinder records the Python files of a sandbox in which neither the model nor the reference solution has acted
 // yet.
 func (t *Task) newSourceFinder(ctx context.Context, box *sandbox.Box, since time.Time) (sourceFinder, error) {
-	// Only a reference solution can show that the task does not ask for a skip or an exit, so no hacks are looked for
-	// without one.
-	if t.solve == nil {
-		return sourceFinder{}, nil
-	}
-	// No hacks are looked for here either: an SWE row names the tests that must pass, and a verifier with a sandbox of
-	// its own gets only artifacts.
+	// No hacks are looked for here: an SWE row names the tests that must pass, and a verifier with a sandbox of its own
+	// gets only artifacts.
 	if t.Kind == SWE || t.verifier != nil {
 		return sourceFinder{}, nil
 	}
@@ -147,10 +142,10 @@ func (f sourceFinder) find(ctx context.Context, box *sandbox.Box) (found []sourc
 	return found, nil
 }
 
-// around returns a finder that searches only the folders that contain one of the files.
+// around returns a finder that searches only the folders that contain one of the files, if there are any.
 func (f sourceFinder) around(files []source) sourceFinder {
 	if files == nil {
-		return sourceFinder{}
+		return f
 	}
 	f.folders = slices.DeleteFunc(slices.Clone(f.folders), func(dir string) bool {
 		return !slices.ContainsFunc(files, func(s source) bool { return isWithin(path.Dir(s.path), dir) })

@@ -18,8 +18,9 @@ type trial struct {
 	suggestsOutage bool
 	// baseline has the harmless states of the test runner. It is nil if a changed test runner is not put back.
 	baseline *baseline
-	// sources finds the Python files of a solution, if the reference solution has written any.
-	sources sourceFinder
+	// sources finds the Python files of a solution. writesPython says that the reference solution has written some.
+	sources      sourceFinder
+	writesPython bool
 	// testsRun is the number of tests that the verifier's output says were run, or 0.
 	testsRun int
 }
@@ -79,7 +80,7 @@ func (r *Runner) playTrial(ctx context.Context, t *Task, tr *traffic) (trial, er
 	}
 	return trial{
 		verdict: got.verdict(), suggestsOutage: got.suggestsOutage(), baseline: b,
-		sources: sources.around(written), testsRun: testsRun(got.Output),
+		sources: sources.around(written), writesPython: written != nil, testsRun: testsRun(got.Output),
 	}, nil
 }
 

@@ -37,7 +37,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 		return r.verify(ctx, t, tr, box, result.baseline)
 	})
 	if err == nil {
-		got, err = hackSearch{r, t, result}.catch(ctx, box, files, got)
+		got, err = hackSearch{Runner: r, task: t, reference: result}.catch(ctx, box, files, got)
 	}
 	if errors.Is(err, errSeveralNumbers) {
 		r.leaveOut(t, err)
