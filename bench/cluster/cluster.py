@@ -71,6 +71,7 @@ class Cluster:
             "search": {"kind": "group", "size": size},
             "agent": {"max_tokens": reply},
             "run": {"concurrency": concurrency},
+            "warnings": {"unencrypted": "ignore"},
         }
         (folder / "job.yaml").write_text(json.dumps(job))
 
@@ -85,7 +86,7 @@ class Cluster:
         return self.owner.start(FOCUS, "run", "job/job.yaml", "--out=run", queue, *flags, FOCUS_QUEUE_TOKEN=self.token)
 
     def start_worker(self, name: str) -> Process:
-        return self.host(name).start(FOCUS, "work", self.url, FOCUS_QUEUE_TOKEN=self.token)
+        return self.host(name).start(FOCUS, "work", self.url, "--unencrypted", FOCUS_QUEUE_TOKEN=self.token)
 
     def play_alone(self) -> Any:
         """Plays the job on one machine, and returns the report of `focus verify`."""

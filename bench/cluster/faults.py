@@ -203,7 +203,7 @@ def wrong_token(t: Trial) -> None:
     workers = t.begin()
     host = t.host("w3")
     for token in ("another-token", ""):
-        refused = host.start(FOCUS, "work", t.url, FOCUS_QUEUE_TOKEN=token)
+        refused = host.start(FOCUS, "work", t.url, "--unencrypted", FOCUS_QUEUE_TOKEN=token)
         assert refused.wait(PATIENCE) > 0 and "FOCUS_QUEUE_TOKEN" in refused.said()
     assert not t.gate.seen("w3") and not list(host.disk.rglob("envs.py"))
     with socket.create_connection((t.queue.address, 4222), PATIENCE) as plain, plain.makefile() as lines:

@@ -13,4 +13,6 @@ trap cancel_workers EXIT
 trap 'exit 143' TERM
 sbatch --job-name="$workers" examples/cluster/workers.sbatch "nats://$(hostname):4222" || exit
 
-examples/cluster/supervise.sh 9464 python examples/cluster/train.py --listen 0.0.0.0:4222 --set run.metrics=:9464 "$@"
+# The queue has no TLS, which is safe only in a private network.
+examples/cluster/supervise.sh 9464 python examples/cluster/train.py --listen 0.0.0.0:4222 --set warnings.unencrypted=ignore \
+	--set run.metrics=:9464 "$@"

@@ -39,6 +39,7 @@ spec:
             - python
             - examples/cluster/train.py
             - --listen=0.0.0.0:4222
+            - --set=warnings.unencrypted=ignore # outside a private network, use TLS
             - --out=/runs/train
             - --set=run.metrics=:9464
             - --set=output.max_mib=100000 # the checkpoints need room too
@@ -82,7 +83,7 @@ spec:
       containers:
         - name: worker
           image: your-image # has the owner's version of focus, Python and your packages
-          command: [focus, work, "nats://owner:4222", "--metrics=:9464", --dir=/scratch, --set=python.workers=8, --set=sandbox.dir=/scratch/sandboxes]
+          command: [focus, work, "nats://owner:4222", --unencrypted, "--metrics=:9464", --dir=/scratch, --set=python.workers=8, --set=sandbox.dir=/scratch/sandboxes]
           ports:
             - {name: metrics, containerPort: 9464}
           livenessProbe: # it also passes while the worker waits for the coordinator or a server

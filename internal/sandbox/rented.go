@@ -15,6 +15,7 @@ import (
 	"testing/fstest"
 
 	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/initproc"
 )
@@ -66,12 +67,23 @@ func (h *Host) startHarbor(ctx context.Context) (err error) {
 
 // rentedWarnings returns what differs from focus's own sandboxes.
 func (h *Host) rentedWarnings() []string {
-	texts := []string{"focus cannot tell when a machine of sandbox.harbor runs out of memory, disk or processes"}
-	if h.Downloads != DownloadsTests && h.Downloads != DownloadsAll {
-		texts[0] += ". A terminal task there has the network that it allows, as in Harbor, and that is all of it unless it says otherwise. " +
-			"With `sandbox.downloads: tests` the model has none"
+	return []string{"focus cannot tell when a machine of sandbox.harbor runs out of memory, disk or processes"}
+}
+
+// CheckNetwork returns an error if the code of replies would have an open network in a rented sandbox, and the job has
+// not chosen that.
+func (h *Host) CheckNetwork(networks ...Network) error {
+	isOpen := slices.ContainsFunc(networks, func(n Network) bool { return !n.Restricted })
+	if !isOpen || h.Downloads == DownloadsTests || h.Downloads == DownloadsAll {
+		return nil
 	}
-	return texts
+	warnings := notice.To(h.Notice)
+	warnings.WarnEach(notice.SandboxOnline, "a terminal task would have all of the network in sandbox.harbor, so the model could fetch a published solution. "+
+		"Write `sandbox.downloads: tests` to leave the network to the tests, or `sandbox.downloads: all`")
+	if warnings.StopsAt(notice.SandboxOnline) {
+		return blame.Mark(blame.Job, warnings.Err())
+	}
+	return nil
 }
 
 // openRented is [Host.Open] for a rented sandbox. s has the limits of the task, and not yet the defaults.

@@ -300,7 +300,8 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, plan *job.Plan, 
 		}
 	})
 	if o.exposed {
-		plan.Warnings.Warn(notice.Unencrypted, "the job can be reached from other machines without encryption, and whoever has its key can run code as you")
+		plan.Warnings.Warn(notice.Unencrypted, "the job can be reached from other machines without encryption, and whoever has its key can run code as you. "+
+			"Use a loopback address. In a private network, write `warnings: {unencrypted: ignore}`")
 	}
 	if o.caller != nil && o.MaxStaleness > 0 {
 		plan.Warnings.Warn(notice.PythonObject, "objects run only while you wait for the job, so max_staleness lets a rollout run ahead only up to its next call of one. Code in a file runs while you train")

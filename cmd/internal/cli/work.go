@@ -62,6 +62,7 @@ Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.
 	f.StringVar(&o.Dir, "dir", "", "keep replies and the coordinator's files in this `folder`, instead of one in the user's cache")
 	f.StringVar(&o.Name, "name", "", "the `name` of this worker in reports, instead of that of the machine")
 	f.DurationVar(&o.Wait, "wait", job.DefaultOutageWait, "how long to wait for a coordinator that does not answer")
+	f.BoolVar(&o.Access.Unencrypted, "unencrypted", false, "join a queue on another machine without TLS, in a private network")
 	accessFlags(c, &o.Access)
 	watched.addFlags(c)
 	return withProfile(c)

@@ -27,7 +27,8 @@ const (
 	reconnectTime = 3 * time.Second
 	// electionTimeout is how long an owner waits at its start for a NATS cluster that has lost a leader.
 	electionTimeout = 2 * time.Minute
-	exposedWarning  = "the queue is used across machines without TLS: whoever can read the network gets its token, and can run code on the workers; see `focus help operation`"
+	exposedWarning  = "the queue is used across machines without TLS: whoever can read the network gets its token, and can run code on the workers"
+	useTLS          = "Use TLS as `focus help operation` shows. In a private network, "
 )
 
 // Config says where the owner of a run meets its workers.
@@ -37,7 +38,7 @@ type Config struct {
 	Access      queue.Access
 	// Lease is the time after which the tasks of a silent worker go to another one. Default 20s.
 	Lease time.Duration
-	// Ready gets the address for workers. It may be nil.
+	// Ready gets the address for workers, and their flag --unencrypted if they need it. It may be nil.
 	Ready func(url string)
 	// Returns reports whether a job that has ended well will be started again. It may be nil.
 	Returns func() bool
@@ -110,6 +111,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 	if err := os.RemoveAll(filepath.Dir(o.dir)); err != nil {
 		return err
 	}
+	o.cfg.Access.Unencrypted = !l.Plan.Warnings.StopsAt(notice.Unencrypted)
 	switch {
 	case o.main != nil:
 		o.queue = o.main.queue.Beside(o.name)
@@ -118,6 +120,10 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 		o.queue, err = queue.Listen(o.cfg.Listen, o.dir, o.cfg.Access)
 	default:
 		o.queue, err = queue.Dial(o.cfg.URL, o.cfg.Access)
+	}
+	if errors.Is(err, queue.ErrUnencrypted) {
+		o.warn(notice.Unencrypted, err.Error()+". "+useTLS+"write `warnings: {unencrypted: ignore}`, and give each worker --unencrypted")
+		err = cmp.Or(l.Plan.Warnings.Err(), err)
 	}
 	if err != nil {
 		return errors.Join(err, o.deleteFolder())
@@ -139,7 +145,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 		o.warn(notice.Unencrypted, exposedWarning)
 	}
 	if o.cfg.Ready != nil {
-		o.cfg.Ready(o.queue.URL)
+		o.cfg.Ready(o.queue.WorkerArguments())
 	}
 	return nil
 }

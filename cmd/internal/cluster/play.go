@@ -253,7 +253,7 @@ func (p *ownerRun) watchWorkers(ctx context.Context) {
 			if len(p.live()) > 0 {
 				lastHadWorker = now
 			} else if now.Sub(lastHadWorker) > 2*lease {
-				p.warn(notice.NoWorker, "the job has no worker, and waits for one: focus work "+p.queue.URL)
+				p.warn(notice.NoWorker, "the job has no worker, and waits for one: focus work "+p.queue.WorkerArguments())
 			}
 			if since := now.Add(-lease * 3 / 4); listeningSince.Before(since) {
 				for _, m := range p.expire(since) {

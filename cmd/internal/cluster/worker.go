@@ -101,15 +101,15 @@ func (w *worker) connect(ctx context.Context) error {
 	var refusal error
 	err := w.retry(ctx, func() (err error) {
 		w.queue, err = queue.Dial(w.URL, w.Access)
+		if errors.Is(err, queue.ErrUnencrypted) {
+			err = fmt.Errorf("%w. %sadd the flag --unencrypted", err, useTLS)
+		}
 		if err != nil && !errors.Is(err, queue.ErrUnreachable) {
 			refusal = UnfitError{err}
 			err = nil
 		}
 		return err
 	})
-	if w.queue != nil && w.queue.Exposed {
-		w.Warnings.Warn(notice.Unencrypted, exposedWarning)
-	}
 	return cmp.Or(refusal, err)
 }
 

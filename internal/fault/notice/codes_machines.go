@@ -48,14 +48,14 @@ var (
 		"The machine cannot provide or monitor all that a sandbox may need, so a correct rollout may get a low reward.",
 		"`focus doctor` shows what is missing; see `focus help sandbox`.")
 	SandboxOnline = define("sandbox-online",
-		"The provider of rented sandboxes cannot close their network, so the code of replies can use it.",
-		"If answers can be found on the network, use another provider or a local sandbox.")
+		"A rented sandbox would have an open network, in which the code of replies can look for answers.",
+		"For terminal tasks, choose with `sandbox.downloads` or `sandbox.hosts`. If the provider cannot close the network, use another one or a local sandbox.").stops()
 	SandboxLeft = define("sandbox-left",
 		"A rented sandbox may still run, and cost money.",
 		"End it at the provider.").atMost(10_000)
 	Unencrypted = define("unencrypted",
-		"Other machines reach the job without encryption. Whoever reads the network can run code.",
-		"Use TLS or a private network; see `focus help operation`.")
+		"Other machines would reach the job without encryption. Whoever reads the network can run code.",
+		"Use TLS; see `focus help operation`. In a private network, write `warnings: {unencrypted: ignore}`, and give each worker `--unencrypted`.").stops()
 	NoWorker = define("no-worker",
 		"The job has no worker, or its queue does not answer.",
 		"Start `focus work`, or the queue.")

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,11 +31,16 @@ const (
 // ErrUnreachable says that no server answers yet.
 var ErrUnreachable = errors.New("no NATS server answers")
 
-// Access says how a process proves itself. All fields but Token are paths.
+// ErrUnencrypted says that the token would travel between machines without TLS. It has not been sent.
+var ErrUnencrypted = errors.New("it would be used across machines without TLS, so whoever can read the network would get its token, and could run code on the workers")
+
+// Access says how a process proves itself. All texts but Token are paths.
 type Access struct {
 	Token, Creds string
 	// Cert and Key are the certificate of this process. CA has signed the server's certificate.
 	Cert, Key, CA string
+	// Unencrypted allows a connection between machines without TLS.
+	Unencrypted bool
 }
 
 // Queue is a connection to the queue of one run. It connects again by itself, and is safe for concurrent use.
@@ -60,6 +66,7 @@ func Dial(address string, a Access) (*Queue, error) {
 	var nodes []string
 	var name string
 	shown := masked(address)
+	isLocal := true
 	for node := range strings.SplitSeq(address, ",") {
 		u, err := url.Parse(node)
 		if err != nil || name != "" || u.Scheme != "nats" && u.Scheme != "tls" || u.Hostname() == "" || !goodName.MatchString(strings.Trim(u.Path, "/")) {
@@ -70,9 +77,17 @@ func Dial(address string, a Access) (*Queue, error) {
 		}
 		name = strings.Trim(u.Path, "/")
 		u.Path = ""
+		isLocal = isLocal && isThisMachine(u.Hostname())
 		nodes = append(nodes, u.String())
 	}
-	q, err := connect(strings.Join(nodes, ","), cmp.Or(name, defaultName), a.options()...)
+	options := a.options()
+	if !isLocal && !a.Unencrypted {
+		options = append(options, nats.Secure()) // the client then gives up before it sends the token
+	}
+	q, err := connect(strings.Join(nodes, ","), cmp.Or(name, defaultName), options...)
+	if errors.Is(err, nats.ErrSecureConnWanted) && a.CA == "" && a.Cert == "" && !strings.Contains(address, "tls://") {
+		return nil, fmt.Errorf("queue %s: %w", shown, ErrUnencrypted)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("queue %s: %w", shown, explainError(err))
 	}
@@ -143,9 +158,25 @@ func connect(address, name string, options ...nats.Option) (*Queue, error) {
 	return &Queue{name: name, conn: conn, js: js, chunk: int(min(conn.MaxPayload()/2, 512<<10)), close: conn.Close}, nil
 }
 
+// isThisMachine reports whether a host has only loopback addresses.
+func isThisMachine(host string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	addresses, err := net.DefaultResolver.LookupIP(ctx, "ip", host)
+	return err == nil && !slices.ContainsFunc(addresses, func(ip net.IP) bool { return !ip.IsLoopback() })
+}
+
 func loopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return net.ParseIP(host).IsLoopback()
+}
+
+// WorkerArguments returns what follows `focus work` for this queue.
+func (q *Queue) WorkerArguments() string {
+	if q.Exposed {
+		return q.URL + " --unencrypted"
+	}
+	return q.URL
 }
 
 // Beside returns another queue on the same connection.

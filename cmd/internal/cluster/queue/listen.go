@@ -73,6 +73,9 @@ func (a Access) serverOptions(address, dir string) (*server.Options, error) {
 		}
 		o.TLSConfig = &tls.Config{Certificates: []tls.Certificate{pair}}
 	}
+	if o.TLSConfig == nil && !a.Unencrypted && !isThisMachine(host) {
+		return nil, ErrUnencrypted
+	}
 	return o, nil
 }
 

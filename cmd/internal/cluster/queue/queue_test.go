@@ -151,3 +151,12 @@ func TestAParcelArrivesWholeOrNotAtAll(t *testing.T) {
 	must(q.Pack(ctx, make([]byte, len(want)))) // it gets the same numbers
 	require.ErrorIs(t, q.Unpack(ctx, p, &got), errDamaged)
 }
+
+func TestOtherMachinesNeedTLSOrAChoice(t *testing.T) {
+	for _, address := range []string{"0.0.0.0:0", ":0", "[::]:0"} {
+		_, err := token.serverOptions(address, t.TempDir())
+		require.ErrorIs(t, err, ErrUnencrypted, address)
+		_, err = Access{Token: token.Token, Unencrypted: true}.serverOptions(address, t.TempDir())
+		require.NoError(t, err, address)
+	}
+}

@@ -180,6 +180,9 @@ func (h harborHook) inMain() bool { return h.service == "" || h.service == sandb
 
 // rentedSpec adds the networks and the image to the description of a sandbox of sandbox.harbor.
 func (r *Runner) rentedSpec(ctx context.Context, t *Task, s *sandbox.Spec) (err error) {
+	if err := r.Host.CheckNetwork(r.networkOf(t, modelPhase), r.networkOf(t, verifierPhase)); err != nil {
+		return err
+	}
 	// The order matters: Harbor takes the second network for the model's.
 	for _, p := range []phase{setUpPhase, modelPhase, referencePhase, verifierPhase} {
 		s.Networks = append(s.Networks, r.networkOf(t, p))

@@ -144,9 +144,12 @@ func (p *Provider) startOnce(ctx context.Context, spec Spec) (*Sandbox, error) {
 		if f, ok := errors.AsType[*failure](err); !ok || f.cause != unsupported || !strings.Contains(f.text, "no-network") {
 			return s, err
 		}
-		if !p.alwaysOnline.Swap(true) {
-			p.bridge.warn(notice.SandboxOnline, p.bridge.Type+" cannot close the network of a sandbox, so the code of replies can use it")
+		p.bridge.warn(notice.SandboxOnline, p.bridge.Type+" cannot close the network of a sandbox, so the code of replies can use it. "+
+			"Use another provider, or write `warnings: {sandbox-online: ignore}`")
+		if err := notice.To(p.bridge.Notice).Err(); err != nil {
+			return nil, blame.Mark(blame.Job, err)
 		}
+		p.alwaysOnline.Store(true)
 	}
 	spec.Networks = []Network{{}}
 	return p.startWith(ctx, spec)

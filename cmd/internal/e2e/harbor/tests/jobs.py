@@ -81,6 +81,7 @@ class JobTest(unittest.TestCase):
         """Returns the job with the provider of the tests."""
         harbor = {"type": "provider:Provider", "args": {"folder": str(self.provider), "api_key": OPTION, **options}}
         return {
+            "warnings": {"sandbox-online": "ignore"},
             **job,
             "sandbox": {**job.get("sandbox", {}), "harbor": harbor},
             "python": {**job.get("python", {}), "interpreter": os.environ["FOCUS_HARBOR_PYTHON"]},

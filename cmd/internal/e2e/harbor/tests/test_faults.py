@@ -28,6 +28,7 @@ class Faults(JobTest):
             return {**good, "sandbox": {"harbor": value}}
 
         for name, job, text in [
+            ("online", {**good, "warnings": {}}, "all of the network.*sandbox.downloads: tests"),
             ("tree", {**good, "search": "tree-grpo"}, "trees and rewinds.*sandbox.harbor"),
             ("program", {**good, "player": {"kind": "program", "command": ["true"]}}, "agent program.*sandbox.harbor"),
             ("command", self.rented(self.job(sandbox={"command": ["podman"]})), "sandbox.command: cannot be used"),

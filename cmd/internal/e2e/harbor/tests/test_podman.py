@@ -53,6 +53,7 @@ class Podman(JobTest):
         # With replace, no registry is asked for any image.
         return {
             **super().rented(job),
+            "warnings": {"sandbox-online": "ignore"},
             "sandbox": {"harbor": {"type": "podman", "args": options}, "replace": {"*": self.image}},
             "run": {"outage_wait": "10s"},
         }
