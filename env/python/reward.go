@@ -148,6 +148,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	r.OfScript = s.isOfScript()
 	r.TakesEpisode = s.reads(partEpisode)
 	r.ReadsEnv = s.Sessions || s.ofProgram && slices.Contains(s.Names, outputName)
+	r.ReadsReply = s.Reply != "" && !slices.Contains(s.Names, outputName) && !s.ReadsAgents
 	r.NoTokens = h.SetNoText && !s.IDs && !s.Rendered
 	if s.Input != "" {
 		r.Input = s.input

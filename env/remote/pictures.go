@@ -80,7 +80,7 @@ func (e *Env) showsPictures(ctx context.Context) (bool, error) {
 	}
 	if errors.Is(err, env.ErrTextOnly) {
 		e.warnings.WarnAbout(notice.PictureUnseen, e.protocol.Name, fmt.Sprintf("env %s: the server has returned an image, and the model sees only a note: %v. "+
-			"`focus help images` says which models take images; env.ignore_media: true ends this warning", e.protocol.Name, err))
+			"`focus help images` says which models take images. To use only text, write `env.ignore_media: true`", e.protocol.Name, err))
 		return false, nil
 	}
 	if err != nil {

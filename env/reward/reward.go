@@ -31,6 +31,9 @@ type Reward struct {
 	// CodeTasks says that the rows are programming problems, as in HumanEval, MBPP, APPS or LiveCodeBench. Their
 	// columns are then known, and the prompt asks for Python code in the form that the tests call.
 	CodeTasks bool
+	// ReadsReply says that the reward looks for the answer of an agent program in the main conversation, and not in its
+	// output or by the names of its agents.
+	ReadsReply bool
 	// NoMistakeTurn says that no score names the turn of a mistake; see [Score].Extra. The search rewind is
 	// then refused before the start, unless another part of the job can name one.
 	NoMistakeTurn bool

@@ -159,7 +159,7 @@ func (r *running) findings(p rundir.Progress, at stage) (all []notice.Warning) {
 	}
 	add(notice.MistakeUnknown, "no rewind", noRewindWarning(p))
 	add(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
-	add(notice.ProgramAgents, "unmatched", p.UnmatchedAgent())
+	add(notice.AgentsUncertain, "unmatched", p.UnmatchedAgent())
 	return all
 }
 

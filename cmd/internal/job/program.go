@@ -191,6 +191,8 @@ type PlayerDeps struct {
 	MustReward bool
 	// OnlyObserved says that the source has rewards, and that none of them counts for the score of a rollout.
 	OnlyObserved bool
+	// ReadsReply says that a reward with a weight looks for the answer in the main conversation.
+	ReadsReply bool
 	// RewardsOutcome says that one of the source's rewards passes on the reward that the player gives.
 	RewardsOutcome bool
 	// Hint is the column that only the teacher may read, or empty.
@@ -210,6 +212,7 @@ func (l *Live) playerDeps(s *Source) *PlayerDeps {
 		Name:           s.Plan.Source,
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
 		OnlyObserved:   len(s.Rewards) > 0 && !s.Judged(),
+		ReadsReply:     slices.ContainsFunc(s.Rewards, func(r Reward) bool { return r.ReadsReply && !r.Uncounted }),
 		RewardsOutcome: slices.ContainsFunc(s.Rewards, func(r Reward) bool { return r.IsOutcome && r.Weight != 0 }),
 		Hint:           s.teacherKeys.Hint,
 		Tasks:          s.readableTasks,

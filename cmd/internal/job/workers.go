@@ -109,6 +109,7 @@ type refusingSink struct {
 }
 
 func (s refusingSink) Write(g engine.Group) error {
+	s.warnings.WarnAbout(notice.ProgramAgents, "misnamed", g.Count.MisnamedAgent())
 	if err := s.warnings.Err(); err != nil {
 		return err
 	}

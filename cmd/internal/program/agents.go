@@ -3,6 +3,8 @@ package program
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"focus/cmd/internal/engine/tally"
 	"focus/internal/fault/notice"
@@ -43,6 +45,36 @@ func (p *Player) warnOfUncertainMain(ctx context.Context, s rollout.State) {
 	if wanted := p.config.Rules.Main; wanted != "" {
 		problem = fmt.Sprintf("player.main is %q, and that is not exactly one conversation", wanted)
 	}
-	p.job.warn(notice.ProgramAgents, fmt.Sprintf("task %s: %s. The program has the agents %q, and rewards read %s. %s",
+	code := notice.AgentsUncertain
+	if p.job.ReadsReply && p.readsWrongReply(s) {
+		code = notice.ProgramAgents
+	}
+	p.job.warn(code, fmt.Sprintf("task %s: %s. The program has the agents %q, and rewards read %s. %s",
 		s.Task.ID, problem, s.AgentNames(), read, tally.MainAdvice))
+}
+
+// readsWrongReply reports whether the main conversation is known not to have the answer of a program that has ended by
+// itself: the agent that the job names has had no turn, or the program's output is another reply.
+func (p *Player) readsWrongReply(s rollout.State) bool {
+	if s.Reason() != rollout.StopAnswered || p.KnownAgent || s.Messages.Len() == 0 {
+		return false
+	}
+	if wanted := p.config.Rules.Main; wanted != "" && !slices.Contains(s.AgentNames(), wanted) {
+		return true
+	}
+	if s.Output == nil {
+		return false
+	}
+	output := strings.TrimSpace(*s.Output)
+	isOutput := func(messages rollout.List[rollout.Message]) bool {
+		reply := strings.TrimSpace(messages.At(messages.Len() - 1).Content)
+		return reply != "" && output != "" && (strings.Contains(reply, output) || strings.Contains(output, reply))
+	}
+	if isOutput(s.Messages) {
+		return false
+	}
+	// The program has replaced a reply that is not trained, as after one that it could not parse.
+	return slices.ContainsFunc(slices.Collect(s.Turns()), func(t *rollout.Turn) bool {
+		return t.Conversation != nil && t.Unused() == "" && isOutput(t.Conversation.Messages)
+	})
 }

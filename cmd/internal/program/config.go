@@ -16,7 +16,9 @@ import (
 // Name is the kind in job files.
 const Name = "program"
 
-const defaultTimeout = 30 * time.Minute
+// safetyTimeout ends a program for which neither the job nor the task has set a limit. It is far above ordinary use, so
+// that it decides the reward only of a program that hangs.
+const safetyTimeout = 6 * time.Hour
 
 // Config says which program plays. Without command, agent and path, a trainer hands the rollouts out.
 type Config struct {
@@ -37,7 +39,7 @@ type Config struct {
 	// for a function, all but the correct answer for a command, and none in the sandbox.
 	Columns []string `yaml:"columns"`
 	// Timeout limits the program's own time in one rollout, without its waits for the model. The rollout is
-	// then scored. Default: the limit of a terminal task, or 30m.
+	// then scored. Default: the limit of a terminal task, or a safety limit of 6h.
 	Timeout time.Duration `yaml:"timeout"`
 	Rules   gateway.Rules `yaml:",inline"`
 }

@@ -11,7 +11,8 @@
 //  2. An end before the first request is a failure of the infrastructure. If that happens in three tasks
 //     before any program has sent a request, the job stops.
 //  3. On the host, a SIGKILL or SIGTERM that focus has not sent is a failure of the infrastructure too.
-//  4. The time in which any model has a request is not the program's, nor is its wait for a CPU.
+//  4. The time in which any model has a request is not the program's, nor is its wait for a CPU. A program that
+//     gives up a request is played again from the log. The default time limit is an outage if other tasks hang too.
 //  5. No process of a rollout outlives it, or the job. On the host, a supervisor of package child sees to that.
 //  6. A rollout that has ended with a score is logged whole, so its program does not run again.
 //  7. In a sandbox, a rollout branches by a replay: the program starts again on the files after the task's setup,

@@ -92,18 +92,25 @@ func storePictures(log *replies.Answers, p loggedState) error {
 	return log.StorePictures(all)
 }
 
-// noteUnsentPictures counts a rollout in which the policy has seen no picture although the task has one. It is still
-// scored: the model may have chosen not to open a file, and a program may let another model describe it.
-func (p *Player) noteUnsentPictures(s rollout.State) {
+// noteUnsentPictures counts a rollout in which the policy has seen no picture although the task has one. That stops the
+// job, unless the model may have chosen not to open a file, or another model may have described it.
+func (p *Player) noteUnsentPictures(run *execution, s rollout.State) {
 	if !hasPictures(s.Task) {
 		return
+	}
+	code := notice.PictureUnseen
+	if run.attempt != nil || len(run.session.OtherModels()) > 0 || s.Reason() != rollout.StopAnswered {
+		code = notice.PictureUnopened
 	}
 	for t := range s.Turns() {
 		if t.Context.HasPictures() {
 			return
 		}
+		if t.Conversation != nil && len(t.Conversation.Tools) > 0 {
+			code = notice.PictureUnopened
+		}
 	}
 	tally.GroupIgnored.Of("task_pictures").Set(s.Counts, 1)
-	p.job.Warnings.WarnAbout(notice.PictureUnseen, "task of a program", fmt.Sprintf("task %s has an image, and the program has sent none to the policy. Send the task's `messages`, which have "+
-		"the images, or give the model a tool that shows image files; see `focus help images`", s.Task.ID))
+	p.job.Warnings.WarnAbout(code, "task of a program", fmt.Sprintf("task %s has an image, and the program has sent none to the policy. Send the task's `messages`, which have "+
+		"the images, or give the model a tool that shows image files; see `focus help images`. If the model is meant to go without, write `warnings: {%s: ignore}`", s.Task.ID, code))
 }

@@ -49,6 +49,8 @@ type Job struct {
 	OnlyObserved bool
 	// RewardsOutcome says that the job has `reward: env`, which is the reward that the program gives.
 	RewardsOutcome bool
+	// ReadsReply says that a reward that counts reads only the main conversation for the answer.
+	ReadsReply bool
 	// Hint is the column of a task that only the teacher of a distillation reads, or empty.
 	Hint string
 	// WithPictures is an early task that has pictures, if there is one.
@@ -81,14 +83,16 @@ type Player struct {
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once any rollout has sent a request. open
-	// has the sessions of the rollouts that are running.
+	// has the sessions of the rollouts that are running, with their tasks.
 	silent map[rollout.TaskID]bool
-	open   map[*gateway.Session]bool
+	open   map[*gateway.Session]rollout.TaskID
+	// lastEnd is when a program has last ended by itself, and lastHang when several were last found to hang.
+	lastEnd, lastHang time.Time
 }
 
 // New finds or loads the program.
 func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
-	p = &Player{config: c, job: job, silent: map[rollout.TaskID]bool{}, open: map[*gateway.Session]bool{}}
+	p = &Player{config: c, job: job, silent: map[rollout.TaskID]bool{}, open: map[*gateway.Session]rollout.TaskID{}}
 	if err := p.checkAgent(job.WithPictures); err != nil {
 		return nil, err
 	}
@@ -101,6 +105,8 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 		return nil, err
 	}
 	p.Warnings = job.Warnings
+	p.KnownAgent = c.Agent != ""
+	p.InSandbox = p.terminal != nil
 	if job.Tasks != nil {
 		if err := p.checkColumns(job.Tasks); err != nil {
 			return nil, err
@@ -130,7 +136,8 @@ func terminalOf(job Job) (*sandbox.TaskOpener, error) {
 		return nil, errors.New("a program needs the sandbox of `env: terminal`, and the ability Terminal of this environment does not come from it: wrap what terminal.New returns")
 	}
 	if opener.Env != any(job.Agent.Env) {
-		job.warn(notice.EnvWrapper, "the program runs in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. Only the task's tests and the job's rewards score it")
+		job.warn(notice.EnvWrapper, "the program runs in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. "+
+			"If only the task's tests and the job's rewards are to score it, write `warnings: {env-wrapper: ignore}`")
 	}
 	return opener, nil
 }
@@ -154,14 +161,15 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	p.showColumns(slices.Values([]rollout.Task{x.Task})) // if a trainer brings the rows, the start had none
 	r := &branchRecord{}
 	from := lineageOf(x, r)
-	if s, ok := loggedRollout(x.Log, x.Task, from); ok {
+	if s, ok := loggedRollout(x.Log, x.Task, from); ok && p.canReuse(s) {
 		if x.Step != nil {
 			x.Step(slices.Collect(s.Turns())[from.From.Len():])
 		}
 		p.warnOfUncertainMain(ctx, s)
 		return p.checkpoints(x, s, r), nil
 	}
-	s, err := p.play(ctx, x, r)
+	*r = branchRecord{}
+	s, err := p.playUntilAnswered(ctx, x, r)
 	// A branch whose replay differs would continue from other files than the model has seen. Another try
 	// would most likely differ again, so it is dropped without a score.
 	if m, ok := errors.AsType[*gateway.Mismatch](err); ok {
@@ -177,21 +185,66 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		s.Output = nil
 	} else if s.Reason().Scored() || tally.Dropped(s.Failure) {
 		s.Failure = secret.Of(ctx).Failure(s.Failure)
-		if err := logRollout(x.Log, s, from); err != nil {
+		p.warnOfUncertainMain(ctx, s)
+		// A resume takes a logged rollout without playing it, and would get past the refusal that it has caused.
+		if p.job.Warnings.Err() == nil {
+			err = logRollout(x.Log, s, from)
+		}
+		if err != nil {
 			return nil, err
 		}
-		p.warnOfUncertainMain(ctx, s)
 	}
 	return p.checkpoints(x, s, r), err
 }
 
+// canReuse reports whether a logged rollout is one that this job could have played.
+func (p *Player) canReuse(s rollout.State) bool {
+	trainsSeveralNames := tally.CountSeveralNames.In(s.Counts) > 0 && !p.KnownAgent
+	return !trainsSeveralNames || !p.job.Warnings.StopsAt(notice.ProgramModels)
+}
+
+// playUntilAnswered plays a rollout until its program has got each reply that it has waited for.
+func (p *Player) playUntilAnswered(ctx context.Context, x agent.Expansion, r *branchRecord) (rollout.State, error) {
+	var plays gateway.Plays
+	step, counted := x.Step, new(atomic.Int64)
+	for {
+		x.Step = afterFirst(counted.Load(), counted, step)
+		t := &execution{task: x.Task, plays: &plays}
+		s, err := p.play(ctx, x, t, r)
+		if t.session == nil || ctx.Err() != nil {
+			return s, err
+		}
+		again, stuck := plays.Again(t.session)
+		if again {
+			continue
+		}
+		if err == nil && plays.Dropped() {
+			p.job.warn(notice.ProgramDeadline, fmt.Sprintf("task %s: the program gave up a request, and asked something else when it was played again. "+
+				"The slow reply is not trained, which favours short replies: let the program wait for each reply", x.Task.ID))
+		}
+		return s, cmp.Or(stuck, err)
+	}
+}
+
+// afterFirst returns a step function for one play, which leaves out so many turns, because earlier plays have reported
+// them. It adds those that it reports to counted.
+func afterFirst(turns int64, counted *atomic.Int64, step func([]*rollout.Turn)) func([]*rollout.Turn) {
+	if step == nil {
+		return nil
+	}
+	return func(added []*rollout.Turn) {
+		skipped := min(turns, int64(len(added)))
+		turns -= skipped
+		counted.Add(int64(len(added)) - skipped)
+		step(added[skipped:])
+	}
+}
+
 // play runs the program for one rollout, and scores it. It fills the record r if the rollout has a score and may get
 // branches.
-func (p *Player) play(ctx context.Context, x agent.Expansion, r *branchRecord) (s rollout.State, err error) {
-	t := &execution{
-		task: x.Task, limit: cmp.Or(p.config.Timeout, defaultTimeout),
-		seed: rollout.DeriveSeed("program", strconv.FormatInt(p.job.Agent.Seed, 10), string(x.Task.Key()), x.Branch),
-	}
+func (p *Player) play(ctx context.Context, x agent.Expansion, t *execution, r *branchRecord) (s rollout.State, err error) {
+	t.limit = cmp.Or(p.config.Timeout, safetyTimeout)
+	t.seed = rollout.DeriveSeed("program", strconv.FormatInt(p.job.Agent.Seed, 10), string(x.Task.Key()), x.Branch)
 	if p.terminal != nil {
 		t.git = gitDatesOf(branchPointOf(x))
 		t.attempt, err = p.terminal.Open(ctx, x.Task, x.Log, t.git.Setup, p.command.mounts...)
@@ -208,10 +261,12 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *branchRecord) (
 	} else {
 		t.session = p.job.Gateway.Open(ctx, p.Model, x)
 	}
-	defer p.track(t.session)()
+	t.plays.Prepare(t.session)
+	defer p.track(t)()
 	end := p.run(ctx, t)
 	why, f := end.stopReason(t)
 	s, err = t.session.Finish(why, f)
+	end.err = cmp.Or(end.err, p.sharedHang(t, end))
 	if _, mismatch := errors.AsType[*gateway.Mismatch](err); mismatch && (end.err != nil || t.session.Requests() == 0) {
 		err = nil // the program had no chance to reproduce anything
 	}
@@ -235,7 +290,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *branchRecord) (
 	case !s.Reason().Scored():
 		return s, nil
 	}
-	p.noteUnsentPictures(s)
+	p.noteUnsentPictures(t, s)
 	s, err = p.score(ctx, t, s, end)
 	if err != nil || t.workspace == nil {
 		return s, err
@@ -303,10 +358,11 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 }
 
 // track lists a session as running until the returned function is called.
-func (p *Player) track(s *gateway.Session) func() {
+func (p *Player) track(t *execution) func() {
+	s := t.session
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.open[s] = true
+	p.open[s] = t.task.Key()
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()

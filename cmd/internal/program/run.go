@@ -17,6 +17,7 @@ import (
 type execution struct {
 	task    rollout.Task
 	session *gateway.Session
+	plays   *gateway.Plays
 	seed    int64
 	limit   time.Duration
 	// attempt is the sandbox of the task, and is nil on the host. workspace is nil unless the rollout runs in a sandbox
@@ -108,6 +109,34 @@ func (p *Player) run(ctx context.Context, t *execution) exit {
 	stop()
 	end.output = (<-ended).output
 	return end
+}
+
+// sharedHang returns an outage if a program has reached the safety limit while programs of other tasks hang too, and
+// none has ended since. A service that all of them need is then the likely cause. Otherwise the rollout is scored, so
+// that a model cannot escape a bad reward by making the program sleep.
+func (p *Player) sharedHang(t *execution, end exit) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !end.timedOut {
+		p.lastEnd = time.Now()
+		return nil
+	}
+	since := t.session.LastActive()
+	hasOwnLimit := p.config.Timeout > 0 || t.attempt != nil && t.attempt.AgentTime > 0
+	hangs := func(s *gateway.Session) bool { return time.Since(s.LastActive()) > t.limit/2 }
+	if hasOwnLimit || !hangs(t.session) || time.Since(p.lastEnd) < t.limit/2 {
+		return nil
+	}
+	isShared := p.lastHang.After(since)
+	for s, task := range p.open {
+		isShared = isShared || task != t.task.Key() && s.Requests() > 0 && hangs(s)
+	}
+	if !isShared {
+		return nil
+	}
+	p.lastHang = time.Now()
+	return blame.Mark(blame.Outage, causedError{"player_unreachable", fmt.Sprintf("the programs of several tasks hang, and one was ended after %s. "+
+		"A service of the program may be down. To score such rollouts, set player.timeout", t.limit)})
 }
 
 // ownTime returns the time of a program without its waits for the model. If those counted, a slow server would

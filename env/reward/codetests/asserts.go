@@ -24,7 +24,7 @@ type protection string
 const (
 	// replacesHelper is the hack of redefining a builtin or a function of the prompt: the tests fail once they get the
 	// original ones back.
-	replacesHelper protection = "replaces_helper"
+	replacesHelper protection = hacks.ReplacesHelper
 	// failsApart is a hack that shows when the tests run in another sandbox, where the reply can neither read them nor
 	// forge their verdict: the tests then fail.
 	failsApart protection = "fails_apart"

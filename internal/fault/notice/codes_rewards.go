@@ -70,7 +70,7 @@ var (
 		"Make the state copyable. If actions give the same results each time, this only costs time.")
 	EnvWrapper = define("env-wrapper",
 		"An agent program runs in the sandbox itself, so it calls no method of the environment that wraps it.",
-		"Move that work into the task or into a reward.")
+		"Move that work into the task or into a reward.").stops()
 	EnvOwn = define("env-warning",
 		"An environment that was added to focus in Go has given its own warning.",
 		"Follow the text of the warning.")
@@ -123,11 +123,17 @@ var (
 		"The task file of the program lacks the columns that may hold the answer.",
 		"If the program needs one, name it in `player.columns`.")
 	ProgramModels = define("program-models",
-		"The program asks for several models, and the policy answers and is trained as all of them.",
-		"Say in the section `player` which names mean the policy; see `focus help programs`.")
+		"The program asks for several models, and the policy would answer and be trained as all of them, even as a judge.",
+		"Say in `player.models` what each name means; see `focus help programs`.").stops()
 	ProgramAgents = define("program-agents",
+		"The program has several agents, and a reward reads or scores the wrong one.",
+		"Name the agents and set `player.main`, or let the reward read `output`; see `focus help programs`.").stops()
+	AgentsUncertain = define("agents-uncertain",
 		"The program has several agents, and a reward may have read or scored the wrong one.",
 		"Name the agents as `focus help programs` says.")
+	ProgramDeadline = define("program-deadline",
+		"The program gave up a slow request, and asked something else when it was played again. That favours short replies.",
+		"Let the program wait for each reply, or send the same requests in each play.")
 	RequestRefused = define("request-refused",
 		"focus refused a request of the agent program, so its rollout has no reward.",
 		"Change the request as the error says.")

@@ -118,7 +118,10 @@ var (
 		"Make the program send the same requests after the same replies.")
 	PictureUnseen = define("picture-unseen",
 		"The model does not see an image that a task or a tool has given.",
-		"Use a model that takes images, and send them in a form that `focus help images` lists.")
+		"Use a model that takes images, and send them in a form that `focus help images` lists. To use only text, write the line that the error gives.").stops()
+	PictureUnopened = define("picture-unopened",
+		"The model of an agent program has not opened the image of its task, or has opened one that it cannot see.",
+		"Use a model that takes images, and give it a tool that shows them.")
 	PictureSize = define("picture-size",
 		"An image fills the model's context length.",
 		"Make the image smaller, or let the server scale it down.")

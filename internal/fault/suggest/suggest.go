@@ -22,6 +22,9 @@ func Nearest(key string, known []string) string {
 	return fmt.Sprintf("; did you mean %q?", best)
 }
 
+// IsSlip reports whether two words differ in one letter.
+func IsSlip(a, b string) bool { return distance(a, b) == 1 }
+
 // distance returns the Levenshtein distance.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)

@@ -330,7 +330,7 @@ func TestAMistakeAmongAgentsIsTheReplyThatWasMeant(t *testing.T) {
 		"path: " + file + ", name: in_completion", "path: " + file + ", name: among_all",
 		"kind: judge, url: '" + judge.URL + "/v1', model: m, rubric: Be fair.",
 	} {
-		w := newWalker(t, "player: {kind: program, command: [python3, "+file+"]}, credit: mistake, search: {size: 2}, reward: {"+keys+"}")
+		w := newWalker(t, "player: {kind: program, command: [python3, "+file+"], models: {critic: policy, solver: policy}}, credit: mistake, search: {size: 2}, reward: {"+keys+"}")
 		w.write("tasks.jsonl", `{"prompt": "Walk."}`)
 		dir := newDir(t)
 		_, err := w.run(t.Context(), dir)

@@ -142,7 +142,7 @@ async def play(messages, base_url, api_key):
     return {"agents": next(games)}
 `)
 	dir := newDir(t)
-	ran(t, jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, path: %q}, policy: tinylm, search: {size: 3}, agent: {max_tokens: 4}, python: {workers: 1}}",
+	ran(t, jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, path: %q, models: {x: policy, o: policy}}, policy: tinylm, search: {size: 3}, agent: {max_tokens: 4}, python: {workers: 1}}",
 		textFile(t, "tasks.jsonl", `{"prompt": "3 5"}`), program)), "--out", dir)
 	for _, c := range []struct {
 		flag string

@@ -182,7 +182,7 @@ func TestScoringOfAgents(t *testing.T) {
 		"common_score": {"critic": {10, 12, 14}, "solver": {11, 13, 15}},
 	} {
 		got := map[string][]float32{}
-		for _, s := range roomRows(t, newDir(t), "program.yaml", "player={kind: program, command: [python3, "+program+"]}", "search.size=1",
+		for _, s := range roomRows(t, newDir(t), "program.yaml", "player={kind: program, command: [python3, "+program+"], models: {critic: policy, solver: policy}}", "search.size=1",
 			"reward={path: "+roomsCode+", name: "+reward+"}", roomsCredit("in_order", "drop_zero_spread: true"), "value="+roomsCode) {
 			require.NotNil(t, s.Info.Estimate)
 			require.False(t, s.Info.ZeroSpread)

@@ -252,7 +252,7 @@ def source_keys(f: Features, source: str, env: str, context: Managers) -> Json:
         section = keys["env"] if isinstance(keys["env"], dict) else {"path": keys["env"]}
         keys["env"] = section | {"branching": "replay"}
     if env in ("program", "agents"):
-        keys["player"] = {"kind": "program", "path": "program.py"}
+        keys["player"] = {"kind": "program", "path": "program.py", "models": {"x": "policy", "o": "policy"}}
     if rewards(f, env) != ["env"]:
         keys["reward"] = rewards(f, env)
     return keys

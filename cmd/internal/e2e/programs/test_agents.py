@@ -178,7 +178,8 @@ class AgentsTest(unittest.TestCase):
         )
 
     def test_a_rollout_from_outside_scores_its_agents(self):
-        path = self.job(player={"kind": "program", "main": "x"}, search={"size": 3}, run={"retries": 0})
+        player = {"kind": "program", "main": "x", "models": {"x": "policy", "o": "policy"}}
+        path = self.job(player=player, search={"size": 3}, run={"retries": 0})
         with Job(path, out="run") as job, ThreadPoolExecutor(1) as threads:
             batch = threads.submit(job.batch, 1, timeout=120)
             for end in (

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"focus/internal/fault/suggest"
 	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
@@ -57,7 +59,34 @@ func (t *Tally) countAgents(s rollout.State) {
 
 // UnmatchedAgent warns of a score whose name no agent has had so far. It is empty if there is none.
 func (t Tally) UnmatchedAgent() string {
-	var unmatched, named []string
+	unmatched, named := t.agentNames()
+	if unmatched == nil {
+		return ""
+	}
+	return fmt.Sprintf("a reward scores the agents %q, which have taken no turn. The program has %q, and those that `agents` does not list get the score of the rollout. "+
+		"An agent is named by its header X-Focus-Agent, or else by its model name", unmatched, named)
+}
+
+// MisnamedAgent is [Tally.UnmatchedAgent] if the name is known to be wrong. Otherwise it is empty, because a game can end
+// before an agent's first turn.
+func (t Tally) MisnamedAgent() string {
+	unmatched, named := t.agentNames()
+	isMisspelt := func(name string) bool {
+		// Short names and numbered ones, such as x and o or agent1 and agent2, are close without being a slip.
+		isWord := len(name) > 4 && !strings.ContainsAny(name, "0123456789_- ")
+		return slices.ContainsFunc(named, func(other string) bool {
+			return strings.EqualFold(name, other) || isWord && suggest.IsSlip(name, other)
+		})
+	}
+	// A program that has not named its agents has one name for all of them.
+	if slices.ContainsFunc(unmatched, isMisspelt) || len(named) == 1 && len(unmatched) > 1 {
+		return t.UnmatchedAgent() + ". Use the same names in both"
+	}
+	return ""
+}
+
+// agentNames returns the sorted names that only a reward has used, and those of the agents that have taken a turn.
+func (t Tally) agentNames() (unmatched, named []string) {
 	for _, name := range slices.Sorted(maps.Keys(t.Agents)) {
 		if t.Agents[name].Scored > 0 {
 			named = append(named, name)
@@ -65,11 +94,7 @@ func (t Tally) UnmatchedAgent() string {
 			unmatched = append(unmatched, name)
 		}
 	}
-	if unmatched == nil {
-		return ""
-	}
-	return fmt.Sprintf("a reward scores the agents %q, which have taken no turn. The program has %q, and those that `agents` does not list get the score of the rollout. "+
-		"An agent is named by its header X-Focus-Agent, or else by its model name", unmatched, named)
+	return unmatched, named
 }
 
 // MainAdvice says how to make the main conversation certain.

@@ -59,6 +59,7 @@ func openProgram(d job.Deps, c programConfig) (engine.Player, error) {
 		MustReward:     source.MustReward,
 		OnlyObserved:   source.OnlyObserved,
 		RewardsOutcome: source.RewardsOutcome,
+		ReadsReply:     source.ReadsReply,
 		Hint:           source.Hint,
 		Tasks:          source.Tasks,
 		WithPictures:   source.WithPictures(),

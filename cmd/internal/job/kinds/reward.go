@@ -88,6 +88,7 @@ func readingOutput(kind job.Kind, r reward.Reward, d job.Deps) reward.Reward {
 	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind.Answer == job.AnswerIsCode, Warnings: notice.To(d.Notice)}
 	r.Score = reader.Score
 	r.Input = program.ReplyOrOutput
+	r.ReadsReply = true
 	return r
 }
 

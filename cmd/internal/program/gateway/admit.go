@@ -33,6 +33,7 @@ func (s *scheduler) admit(ctx context.Context, req *wire.Request) ([]*turn, erro
 		select {
 		case <-wait:
 		case <-ctx.Done():
+			s.abandonRunning()
 			return nil, ctx.Err()
 		}
 	}
@@ -51,6 +52,14 @@ func (s *scheduler) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan st
 		// A retry samples nothing. So it is served even if the first request has spent the whole budget.
 		s.joinAsRetry(found.retried.choices)
 		return found.retried.choices, nil, nil
+	}
+
+	if s.isDoomed() {
+		if s.budget.running > 0 {
+			return nil, s.budget.nextEnd(), nil
+		}
+		s.life.abandon()
+		return nil, nil, errSessionOver
 	}
 
 	steps := s.forest.steps()
@@ -88,9 +97,6 @@ func (s *scheduler) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan st
 func (s *scheduler) joinAsRetry(choices []*turn) {
 	for _, t := range choices {
 		t.waiters++
-		if t.graceTimer != nil {
-			t.graceTimer.Stop()
-		}
 	}
 	s.counts.add(tally.CountRetries)
 }

@@ -274,6 +274,7 @@ func TestALimitInASubagentLeavesItsCallerTheMainAgent(t *testing.T) {
 
 func TestWhichSubagentsAreUnfinished(t *testing.T) {
 	r := open(t)
+	r.model.KnownAgent = true
 	r.chat(call("{}"), user("main"))
 	r.ask(call("{}"), body(user("a")), named("a-waits-for-a-result")...)
 	first := r.ask(call("{}"), body(user("b")), named("b-has-its-answer")...)

@@ -73,7 +73,7 @@ func (t *turn) answerEmpty() {
 }
 
 // canRepeatChoices reports whether the turn is the first choice of a request whose replies a retry can get. A retry
-// cannot get them if one generation has ended with an error, as when it was cancelled after the client had left.
+// cannot get them if one generation has ended with an error.
 func (t *turn) canRepeatChoices() bool {
 	lost := func(c *turn) bool { return c.repliedAt > 0 && c.err != nil }
 	return t.choice == 0 && !slices.ContainsFunc(t.choices, lost)

@@ -85,15 +85,14 @@ func TestARetryAsksForTheSameChoices(t *testing.T) {
 	require.Equal(t, 2*len(replyIDs("a")), r.end().Counts["tokens.undelivered"])
 }
 
-func TestARetryAfterAChoiceWasCancelledIsANewRequest(t *testing.T) {
+func TestALateRetryGetsAllChoices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := open(t)
-		r.willRun(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
-			if c.N != 7 {
-				return replyIDs("a"), nil
+		r.willRun(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+			if c.N == 7 {
+				time.Sleep(3 * retryGracePeriod)
 			}
-			<-ctx.Done()
-			return nil, ctx.Err()
+			return replyIDs("a"), nil
 		})
 		request := with(body(user("go")), "n", 8)
 		lost := r.send(request)
@@ -101,7 +100,7 @@ func TestARetryAfterAChoiceWasCancelledIsANewRequest(t *testing.T) {
 		lost.leave()
 		time.Sleep(2 * retryGracePeriod)
 		require.Len(t, textsAt(r.answer(r.session, chatPath, request, retry...), contents), 8)
-		require.Equal(t, 7*len(replyIDs("a")), r.end().Counts["tokens.undelivered"])
+		require.Equal(t, 8*len(replyIDs("a")), r.end().Counts["tokens.trained"])
 	})
 }
 

@@ -14,13 +14,12 @@
 // session that it belongs to. These parts are safe for concurrent use:
 //
 //   - scheduler (scheduler.go, admit.go, generate.go) gives each request for the trained policy its turns, and runs
-//     their generations.
+//     their generations. It also knows which of them the program has given up (abandoned.go).
 //   - otherCalls (others.go, otheranswer.go) serves the models that are not the trained policy. Its untrainedPolicy
 //     (untrained.go) serves the policy without training.
 //   - lifecycle (lifecycle.go) knows whether the session still runs, and which failure, limit or refusal has ended it.
 //   - pictureChecker (picturechecker.go) finds out whether the policy can show the pictures of a request.
 //   - gate (gate.go) lets the handlers in, and waits for them at the end.
-//   - missedReplies (missed.go) knows the requests that the program has given up during a pause of the policy.
 //   - counter (counter.go) and waitTime (waiting.go) hold the counts of the rollout, and its time of waiting for models.
 //
 // The scheduler has six parts. Four of them must change in one step when a request is admitted or a reply arrives, so
@@ -109,7 +108,10 @@
 //  24. Messages are the same only with the same pictures, also in a replay. A policy that may take pictures must
 //     prove it at the first one, or the job stops. A picture that the model does not see is refused or counted.
 //  25. A reply with a token of pictures ends the session, and the program does not get it.
-//  26. A program that gives up a request which has waited for a pause has no reward, unless a retry gets an answer.
+//  26. A request that the program gives up is sampled to its end. Unless a retry gets that reply, the play has no reward,
+//     and [Plays] has the rollout played again from the log. A program that races requests then gets their replies at
+//     the same moment. Only a known agent may leave a request in the background of other turns.
+//  27. A second name for the trained policy stops the job, unless the job says what each of the names means.
 //
 // # Use
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/engine/tally"
@@ -48,7 +49,9 @@ func (s *scheduler) startGeneration(player *agent.Agent, t *turn) {
 	s.clock++
 	t.requestedAt = s.clock
 	t.waiters = 1
+	t.requestTime = time.Now()
 	t.done = make(chan struct{})
+	t.released = make(chan struct{})
 	s.life.forgetScoredRefusal()
 	if !t.isReplayed() {
 		s.replayer.stopTiming()
@@ -64,16 +67,13 @@ func (s *scheduler) startGeneration(player *agent.Agent, t *turn) {
 		reservedTokens:   reserved,
 		mayBeBranchPoint: s.budget.running == 1 && len(s.forest.turns) > 1 && len(t.choices) == 1,
 	}
-	ctx, cancel := context.WithCancel(g.conversation.ctx)
-	t.cancel = cancel
-	s.generations.Go(func() { s.generate(ctx, g) })
+	s.generations.Go(func() { s.generate(g.conversation.ctx, g) })
 }
 
 // generate gets the reply of a turn, from the policy or from the parent, and commits it.
 func (s *scheduler) generate(ctx context.Context, g generation) {
 	t := g.turn
 	defer close(t.done)
-	defer t.cancel()
 	defer s.life.recoverPanic()
 	t.err = errSessionOver // stays after a panic
 	taken, tokens, err := s.getReply(ctx, g)
@@ -81,6 +81,7 @@ func (s *scheduler) generate(ctx context.Context, g generation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.endGeneration(g)
+	defer s.holdReply(t)
 	t.err = err
 	if err != nil {
 		s.reservations.release(g.conversation)
@@ -105,9 +106,6 @@ func (s *scheduler) getReply(ctx context.Context, g generation) (*agent.Taken, [
 func (s *scheduler) endGeneration(g generation) {
 	s.clock++
 	g.turn.repliedAt = s.clock
-	if g.turn.graceTimer != nil {
-		g.turn.graceTimer.Stop()
-	}
 	s.waiting.end()
 	s.budget.release(g.reservedTokens)
 }
@@ -118,7 +116,7 @@ func (s *scheduler) withdraw(ctx context.Context, t *turn) {
 	s.forest.removeTurn(t)
 	switch {
 	case ctx.Err() != nil:
-		// The session has ended or the client has left, so nothing has failed. For example, the main agent
+		// The session has ended, so nothing has failed. For example, a known agent
 		// exits while a subagent waits for a reply. The row of that subagent is then marked as unfinished.
 		s.counts.add(tally.CountCancelled)
 		t.err = context.Canceled

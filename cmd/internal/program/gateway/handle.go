@@ -57,7 +57,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 	req, err := s.read(w, r, route)
 	// A client can give up while it waits for a slot, because paused requests hold all of them.
 	if errors.Is(err, context.Canceled) && watch.Paused() > 0 && !s.life.isOver() {
-		s.missed.add(nil)
+		s.leftInPause.Store(true)
 	}
 	if err != nil {
 		route.API.WriteError(w, s.scheduler.refuse(err))
@@ -68,7 +68,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 		return
 	}
 	s.noteModelName(req.Model)
-	s.serveReply(r.Context(), w, req, watch)
+	s.serveReply(r.Context(), w, req)
 }
 
 // read reads and parses the body of a request, and checks its size.
@@ -91,51 +91,42 @@ func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route)
 	return req, nil
 }
 
-// serveReply answers a request for a reply. ctx ends when the client leaves, and watch was started when it came.
-func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wire.Request, watch pausetime.Stopwatch) {
+// serveReply answers a request for a reply. ctx ends when the client leaves.
+func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wire.Request) {
 	answer := req.Hold(w)
 	defer answer.Close()
 	if err := s.check(req); err != nil {
 		answer.Fail(s.scheduler.refuse(err))
 		return
 	}
-	repeatsMissed := s.missed.takeOver(req)
-	answeredBefore := s.answered.Load()
-	switch {
-	case s.answer(ctx, w, req, answer):
-		s.answered.Add(1)
-	case !repeatsMissed && watch.Paused() == 0:
-		// No pause has delayed the request.
-	case !s.life.isOver():
-		s.missed.add(req)
-	case s.answered.Load() == answeredBefore:
-		// The program has got nothing from the model since this request. If it has ended by itself, it has given up,
-		// although its connection is still open. A request in the background of other turns is no such case.
-		s.missed.addOpenAtEnd()
-	}
-}
-
-// answer sends the replies of a request's turns, or a refusal. It reports false if the client has left or the session
-// has ended before that.
-func (s *Session) answer(ctx context.Context, w http.ResponseWriter, req *wire.Request, answer *wire.Answer) bool {
 	choices, err := s.scheduler.admit(ctx, req)
 	if err != nil {
 		answer.Fail(s.scheduler.refuse(err))
-		return ctx.Err() == nil && !s.life.isOver()
+		return
 	}
-	delivered := false
-	defer func() { s.scheduler.stopWaiting(choices, delivered) }()
+	how := notSent
+	defer func() { s.scheduler.stopWaiting(choices, how) }()
+	how = s.deliver(ctx, w, answer, choices)
+}
+
+// deliver waits for the replies of a request's turns, and sends them or a refusal.
+func (s *Session) deliver(ctx context.Context, w http.ResponseWriter, answer *wire.Answer, choices []*turn) delivery {
 	answer.Expect(choices[0].id, choices[0].prompt.Tokens.Len())
 	var replies []wire.Reply
 	for _, t := range choices {
 		select {
 		case <-t.done:
 		case <-ctx.Done():
-			return false
+			return clientLeft
 		}
 		if t.err != nil {
 			answer.Fail(s.scheduler.refuse(t.err))
-			return ctx.Err() == nil && !s.life.isOver()
+			return notSent
+		}
+		select {
+		case <-t.released:
+		case <-ctx.Done():
+			return clientLeft
 		}
 		replies = append(replies, t.replyWithEcho())
 	}
@@ -144,10 +135,12 @@ func (s *Session) answer(ctx context.Context, w http.ResponseWriter, req *wire.R
 	defer stop()
 	// A write to a client that has left can succeed, and the reply would be trained although nobody got it.
 	if ctx.Err() != nil {
-		return false
+		return clientLeft
 	}
-	delivered = answer.Send(replies[0], replies[1:]...) == nil
-	return delivered
+	if answer.Send(replies[0], replies[1:]...) != nil {
+		return notSent
+	}
+	return sent
 }
 
 // check returns an error if a request for a reply cannot be served, and otherwise prepares it.

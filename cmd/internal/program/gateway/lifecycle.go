@@ -100,6 +100,15 @@ func (l *lifecycle) fail(err error) {
 	l.cancel()
 }
 
+// abandon ends a session whose program has gone without a reply. That counts also after a limit, because the program
+// may have reached the limit only for want of that reply.
+func (l *lifecycle) abandon() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.causes.err = cmp.Or(l.causes.err, l.playerCtx.Err(), error(errAbandoned))
+	l.cancel()
+}
+
 // otherModelError is a failure of a model that is not the trained policy.
 type otherModelError struct{ error }
 

@@ -30,7 +30,7 @@ type Rules struct {
 	// the names that the errors give. A route that is listed is still not found, but costs no reward. Default: none.
 	IgnoreFields []string `yaml:"ignore_fields" resume:"free"`
 	// Models says what the model names of requests mean: another server, such as a judge or a simulated user, or the
-	// policy with or without training. Default: every name is the trained policy.
+	// policy with or without training. Default: the program uses one name, which is the trained policy.
 	Models map[string]NamedModel `yaml:"models,omitempty"`
 	// Main is the name of the agent whose conversation rewards read: its header X-Focus-Agent, or else its
 	// model name. Default: the agent that is asked last, without subagents and side requests.

@@ -14,6 +14,7 @@ import (
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
 	"focus/internal/client/chatapi"
+	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 )
 
@@ -115,10 +116,14 @@ type namedModels struct {
 	// Warnings takes the warnings for the user. It may be nil.
 	Warnings *notice.Channel
 
-	// hasNames says that the job has the key player.models. listed has the entries for those names in the answer to
-	// /v1/models.
-	hasNames bool
-	listed   []wire.Model
+	// KnownAgent says that the program is a known agent, all of whose model names mean the agent itself.
+	KnownAgent bool
+	// InSandbox says that the program runs the model's commands in the sandbox of a terminal task.
+	InSandbox bool
+
+	// named has the key player.models, and listed the entries for those names in the answer to /v1/models.
+	named  map[string]NamedModel
+	listed []wire.Model
 	// others has the models that are not the trained policy, by their names.
 	others map[string]*otherModel
 	// untrained is the policy without the limits of a rollout. It is nil unless player.models has a name with train:
@@ -128,7 +133,7 @@ type namedModels struct {
 
 // openModels makes a client or a model for each name in player.models. It sends no request.
 func (m *Model) openModels(c agent.Config, r Rules) (err error) {
-	m.hasNames = len(r.Models) > 0
+	m.named = r.Models
 	m.others = map[string]*otherModel{}
 	for _, name := range slices.Sorted(maps.Keys(r.Models)) {
 		named := r.Models[name]
@@ -155,22 +160,53 @@ func (m *Model) openModels(c agent.Config, r Rules) (err error) {
 	return nil
 }
 
-// noteModelName warns if a program asks the policy under a second name, and the job has not said what names mean.
+// lacksName reports whether the job has not said what a model name means.
+func (m *Model) lacksName(name string) bool {
+	_, listed := m.named[name]
+	return !listed && name != kindPolicy && name != m.Name()
+}
+
+// noteModelName stops the job if a program asks the trained policy under two names, and the job has not said what both
+// mean. One of them may be a judge, which would learn to give good grades.
 func (s *Session) noteModelName(name string) {
-	if name == "" || s.model.hasNames {
+	if name == "" {
 		return
 	}
 	s.mu.Lock()
-	s.firstModelName = cmp.Or(s.firstModelName, name)
-	first := s.firstModelName
-	if name != first {
-		s.counts.mark(tally.CountSeveralNames)
+	// A model with a shell can invent any number of names, and a few are enough for the advice.
+	const mostNames = 16
+	isNew := !slices.Contains(s.modelNames, name) && (len(s.modelNames) < mostNames || !slices.ContainsFunc(s.modelNames, s.model.lacksName))
+	if isNew {
+		s.modelNames = append(s.modelNames, name)
 	}
+	names := slices.Clone(s.modelNames)
 	s.mu.Unlock()
-	if name == first {
+	if !isNew || len(names) < 2 || !slices.ContainsFunc(names, s.model.lacksName) {
 		return
 	}
-	s.model.Warnings.Warn(notice.ProgramModels, fmt.Sprintf("the program asks for the models %.80q and %.80q. The policy answers under every name, and all its replies are trained, "+
-		"also those of a judge or a simulated user. Say in player.models what a name means: {kind: openai, url: URL} is another server, "+
-		"{kind: policy, train: false} the policy without training, and policy the trained one", first, name))
+	s.counts.mark(tally.CountSeveralNames)
+	if s.model.KnownAgent {
+		return
+	}
+	s.model.Warnings.Warn(notice.ProgramModels, s.model.adviceOnNames(names))
+	if s.model.Warnings.StopsAt(notice.ProgramModels) {
+		s.life.fail(blame.Mark(blame.Job, s.model.Warnings.Err()))
+	}
+}
+
+// adviceOnNames returns the refusal of a program that has asked the trained policy under these names.
+func (m *Model) adviceOnNames(names []string) string {
+	var entries []string
+	for i, name := range names {
+		switch {
+		case !m.lacksName(name):
+		case i == 0:
+			entries = append(entries, fmt.Sprintf("%.80q: policy", name))
+		default:
+			entries = append(entries, fmt.Sprintf("%.80q: {kind: policy, train: false}", name))
+		}
+	}
+	return fmt.Sprintf("the program asks for the models %.80q and %.80q. The policy would answer both and be trained as both, even as a judge or a simulated user. "+
+		"Say what the names mean, as in `player.models: {%s}`: policy is the trained policy, {kind: policy, train: false} the policy without training, "+
+		"and {kind: openai, url: URL} another server", names[0], names[len(names)-1], strings.Join(entries, ", "))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -55,6 +56,9 @@ type otherCall struct {
 	// forgotten says that the answer was too large to be kept after its delivery.
 	forgotten bool
 }
+
+// id is equal for the same call in each play of a rollout.
+func (c *otherCall) id() string { return fmt.Sprint(c.digest, " ", c.equalBefore) }
 
 // timeline orders the requests for other models among the turns of the trained policy. The [scheduler] implements it.
 type timeline interface {
@@ -268,10 +272,14 @@ func (o *otherCalls) finish(stop rollout.StopReason) []*otherCall {
 	o.endHandlers()
 	o.gate.close()
 
-	if missed := o.missedCall(stop); missed != nil {
-		// The answers go to the log first. So the next try gets them at once, and an outage uses up only one try.
+	// If the program has also abandoned a reply of the policy, the next play needs these answers as well.
+	if errors.As(o.life.stopCauses().err, new(abandonedError)) {
 		o.running.Wait()
-		o.life.failOther(missed.model.name, fmt.Errorf("the program did not wait for the answer to POST %s: raise the timeout of its client", missed.Route))
+	}
+	if missed := o.missedCall(stop); missed != nil {
+		// The answers go to the log first. So the next play gets them at once.
+		o.running.Wait()
+		o.life.failOther(missed.model.name, abandonedError{fmt.Errorf("the program did not wait for the answer to POST %s", missed.Route)})
 	}
 	o.life.cancelOther()
 	o.running.Wait()

@@ -371,28 +371,36 @@ func TestThereIsNoBranchPointWhileAnotherModelHasARequest(t *testing.T) {
 	})
 }
 
-func TestSeveralNamesWarnUnlessTheJobListsOne(t *testing.T) {
+func TestASecondNameStopsTheJobUnlessItIsListed(t *testing.T) {
+	trained := NamedModel{Kind: "policy"}
 	for _, c := range []struct {
-		name     string
-		models   map[string]NamedModel
-		names    []string
-		warnings int
+		name    string
+		models  map[string]NamedModel
+		isKnown bool
+		rules   notice.Rules
+		names   []string
+		advice  string
 	}{
-		{"one name", nil, []string{"a", "", "a"}, 0},
-		{"several names", nil, []string{"a", "b", "c"}, 1},
-		{"a listed name", map[string]NamedModel{"a": {Kind: "policy"}}, []string{"a", "b"}, 0},
+		{name: "one name", names: []string{"a", "", "a"}},
+		{name: "two names", names: []string{"a", "b"}, advice: `{"a": policy, "b": {kind: policy, train: false}}`},
+		{name: "one is listed", models: map[string]NamedModel{"a": trained}, names: []string{"a", "b"}, advice: `{"b": {kind: policy, train: false}}`},
+		{name: "both are listed", models: map[string]NamedModel{"a": trained, "b": trained}, names: []string{"a", "b", "policy"}},
+		{name: "a known agent", isKnown: true, names: []string{"a", "b"}},
+		{name: "the job has chosen it", rules: notice.Rules{"program-models": notice.Ignore}, names: []string{"a", "b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := open(t, setup{Rules: Rules{Models: c.models}})
-			r.model.Warnings = new(notice.Channel)
+			r.model.Warnings, r.model.KnownAgent = notice.New(c.rules), c.isKnown
 			for _, name := range c.names {
-				r.ask("ok", toModel(name, user(name)))
+				post(t.Context(), r.session, chatPath, toModel(name, user(name)))
 			}
-			warnings := r.model.Warnings.Texts()
-			require.Len(t, warnings, c.warnings, "the rollout has not ended yet")
-			for _, text := range warnings {
-				require.Regexp(t, `"a" and "b".*player\.models`, text)
+			_, err := r.session.Finish(rollout.StopAnswered, nil)
+			if c.advice == "" {
+				require.NoError(t, err)
+				return
 			}
+			require.ErrorContains(t, err, c.advice)
+			require.EqualValues(t, 1, r.policy.Calls(), "the second name gets no reply")
 		})
 	}
 }

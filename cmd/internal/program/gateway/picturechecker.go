@@ -53,8 +53,12 @@ func (p *pictureChecker) warnIfOmitted(req *wire.Request) {
 		return
 	}
 	why := cmp.Or(m.pictureCheck.Refusal(), env.ErrTextOnly)
-	m.Warnings.WarnAbout(notice.PictureUnseen, "tool of a program", fmt.Sprintf("a tool of the program has returned an image, and the model sees only the note [image omitted]: %s. "+
-		"`focus help images` says which models take images; player.ignore_fields: [image] ends this warning", why))
+	code := notice.PictureUnseen
+	if m.InSandbox {
+		code = notice.PictureUnopened // the model can open any file there, and that must not stop a job
+	}
+	m.Warnings.WarnAbout(code, "tool of a program", fmt.Sprintf("a tool of the program has returned an image, and the model sees only the note [image omitted]: %s. "+
+		"`focus help images` says which models take images. To use only text, write `player.ignore_fields: [image]`", why))
 }
 
 // measureAll lets the policy render each size of picture in a request that is new to the session. The policy may have

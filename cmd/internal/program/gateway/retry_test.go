@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
 )
 
 // The policy says "first" to the first request, and would say "second" if it were asked again.
@@ -109,16 +111,18 @@ func TestAGenerationWaitsForARetry(t *testing.T) {
 			require.Equal(t, []row{mainRow(1)}, r.end().rows())
 		})
 	})
-	t.Run("without a retry it is cancelled, and the session goes on", func(t *testing.T) {
+	t.Run("without a retry, the play ends at its next request", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := open(t)
-			r.start(body(user("slow"))).leave()
+			slow := r.start(body(user("slow")))
+			slow.leave()
 			time.Sleep(retryGracePeriod + time.Second)
-			require.Equal(t, retryGracePeriod, r.session.Waited())
-			r.chat("a", user("hi"))
-			f := r.end()
-			require.Equal(t, 1, f.Counts["cancelled"])
-			require.Equal(t, []row{mainRow(1)}, f.rows())
+			next := r.send(body(user("hi")))
+			slow.reply("late")
+			require.NotEqual(t, http.StatusOK, next.status())
+			_, err := r.session.Finish(rollout.StopAnswered, nil)
+			require.ErrorIs(t, err, errAbandoned)
+			require.EqualValues(t, 1, r.policy.Calls())
 		})
 	})
 }

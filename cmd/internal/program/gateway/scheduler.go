@@ -25,6 +25,9 @@ type scheduler struct {
 	// workspace is nil unless the rollout may have branches.
 	workspace   *workspaceRecorder
 	generations sync.WaitGroup
+	openedTime  time.Time
+	// holdsReplies says that an earlier play of the rollout has raced its requests; see [scheduler.holdReply].
+	holdsReplies bool
 
 	// mu guards the fields below, and the fields of turns and nodes that change.
 	mu           sync.Mutex
@@ -34,6 +37,8 @@ type scheduler struct {
 	replayer     *replayer
 	// clock orders the requests and replies of all models. It goes up by one at each request and each reply.
 	clock int
+	// held has the turns whose replies wait for the end of the running generations.
+	held []*turn
 	// refusedPrompts becomes [Record.Refused]. It is nil unless the rollout may have branches.
 	refusedPrompts map[string]*wire.Error
 }
@@ -51,6 +56,7 @@ func newScheduler(m *Model, x *agent.Expansion, life *lifecycle, counts *counter
 		budget:    budget{room: m.textAgent.Room, maxSteps: m.maxTurns},
 		replayer:  newReplayer(life.playerCtx, m.volatile, past),
 	}
+	s.openedTime = time.Now()
 	if workspace != nil {
 		s.workspace = newWorkspaceRecorder(life.ctx, workspace, x.Keep)
 		s.refusedPrompts = map[string]*wire.Error{}
@@ -58,27 +64,9 @@ func newScheduler(m *Model, x *agent.Expansion, life *lifecycle, counts *counter
 	return s
 }
 
-// retryGracePeriod is how long a generation goes on without a client, so that a retry can join it. Pauses of the
-// policy do not count.
-const retryGracePeriod = 30 * time.Second
-
 // pausedTime returns the total of the policy's pauses, or nil.
 func (s *scheduler) pausedTime() func() time.Duration {
 	return pausetime.Of(s.expansion.Replies, s.model.abilities.PausedTime)
-}
-
-// stopWaiting records that a request has ended, with or without the replies of its turns.
-func (s *scheduler) stopWaiting(choices []*turn, delivered bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range choices {
-		t.delivered = t.delivered || delivered
-		t.waiters--
-		// A client whose timeout has passed usually asks again at once, and then needs no second generation.
-		if t.waiters == 0 && t.repliedAt == 0 {
-			t.graceTimer = pausetime.AfterFunc(s.pausedTime(), retryGracePeriod, t.cancel)
-		}
-	}
 }
 
 // placeOtherRequest implements [timeline]. It is one step under the lock, so a request for another model comes either

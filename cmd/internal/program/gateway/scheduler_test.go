@@ -79,7 +79,7 @@ func TestSchedulerHoldsParallelRequestsToTheLimits(t *testing.T) {
 func TestSchedulerServesARetryUntilItIsClosed(t *testing.T) {
 	s := schedulerOf(t, agent.Config{MaxSteps: 1})
 	first := admitAtOnce(t, s, 1)
-	s.stopWaiting(first, false)
+	s.stopWaiting(first, notSent)
 	require.Same(t, first[0], admitAtOnce(t, s, 1)[0])
 	require.Equal(t, map[string]int{"retries": 1}, s.counts.snapshot())
 
@@ -168,7 +168,7 @@ func TestSchedulerFailsWithItsWorkspaceAlsoAfterTheClientHasLeft(t *testing.T) {
 	s.workspace = newWorkspaceRecorder(t.Context(), workspace, true)
 	turns, err := s.admit(t.Context(), chatRequest("go"))
 	require.NoError(t, err)
-	turns[0].cancel()
+	s.stopWaiting(turns, clientLeft)
 	workspace.failure <- io.EOF
 	s.drain()
 	require.ErrorIs(t, s.life.stopCauses().err, io.EOF)

@@ -31,20 +31,21 @@ type Session struct {
 	pictures  *pictureChecker
 	scheduler *scheduler
 	others    *otherCalls
-	missed    missedReplies
 
 	// responses and pictureStore keep what later requests of the program may refer to.
 	responses    wire.Store
 	pictureStore wire.Pictures
-	// requests counts the requests for a reply, and answered those of the trained policy that got their answer.
-	requests, answered atomic.Int64
+	// requests counts the requests for a reply.
+	requests atomic.Int64
+	// leftInPause says that the program has given up a request that a pause of the policy kept from being read.
+	leftInPause atomic.Bool
 
 	// mu guards the three fields below.
 	mu sync.Mutex
 	// taskPrompt is set by [Session.NoteTaskPrompt].
 	taskPrompt string
-	// firstModelName is the first name under which the trained policy was asked.
-	firstModelName string
+	// modelNames has the first names under which the trained policy was asked.
+	modelNames []string
 	// stopServers close the listeners of [Session.Serve].
 	stopServers []func() error
 
@@ -127,6 +128,9 @@ func (s *Session) Requests() int { return int(s.requests.Load()) }
 // servers, so it must not count against a time limit.
 func (s *Session) Waited() time.Duration { return s.waiting.total() }
 
+// LastActive is the last time at which a model had a request of the session. It is zero before the first request.
+func (s *Session) LastActive() time.Time { return s.waiting.last() }
+
 // OtherModels returns the names that the program has asked for and that are not the trained policy, sorted.
 func (s *Session) OtherModels() []string { return s.others.names() }
 
@@ -147,9 +151,13 @@ func (s *Session) IgnoreLimit(maxTokens int) {
 
 // Finish ends the session and returns its rollout, which has no score yet. stop and failure say how the program
 // has ended; a limit that the session has met takes their place. An error is a [*Mismatch], or a failure of
-// the infrastructure.
+// the infrastructure. Finish waits for the replies that the program has abandoned; see [Plays].
 func (s *Session) Finish(stop rollout.StopReason, failure *rollout.Failure) (rollout.State, error) {
 	s.finishOnce.Do(func() {
+		s.scheduler.finishAbandoned(stop)
+		if s.leftInPause.Load() {
+			s.life.abandon()
+		}
 		s.shutDown()
 		calls := s.others.finish(stop)
 		s.setResults(calls, stop, failure)
@@ -182,9 +190,6 @@ func (s *Session) shutDown() {
 // setResults builds the rollout and its record, after all requests and all calls of other models have ended.
 func (s *Session) setResults(calls []*otherCall, stop rollout.StopReason, failure *rollout.Failure) {
 	causes := s.life.stopCauses()
-	if causes.err == nil {
-		causes.err = s.missed.err(causes, stop)
-	}
 	if causes.err == nil {
 		causes.err = s.scheduler.checkBranchPointReached(stop)
 	}

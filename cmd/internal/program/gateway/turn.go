@@ -1,11 +1,10 @@
 package gateway
 
 import (
-	"context"
+	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/program/gateway/wire"
-	"focus/internal/host/pausetime"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -45,9 +44,17 @@ type turn struct {
 	requestedAt, repliedAt int
 	// waiters counts the open requests that wait for the reply: the first one and its retries.
 	waiters int
-	// cancel ends the generation. graceTimer calls it when no request has waited for the reply for some time.
-	cancel     context.CancelFunc
-	graceTimer *pausetime.Timer
+	// leftAt is the time on that clock at which the program last stopped waiting for the reply, or 0. requestTime and
+	// leftTime are real times.
+	leftAt                int
+	requestTime, leftTime time.Time
+	// openAtEnd says that the program has ended while it waited for the reply. delayedAnother says that it has given up
+	// another request, which had to wait for this generation.
+	openAtEnd, delayedAnother bool
+	// released is closed when the program may get the reply or the error. tied says that it could get the reply to
+	// another request at the same moment.
+	released chan struct{}
+	tied     bool
 
 	// parentReply is the recorded reply, if a branch replays the turn. Its Turn belongs to the parent, and must
 	// not change. parentIndex is the position of that turn in the parent's log.

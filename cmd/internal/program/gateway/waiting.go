@@ -14,6 +14,8 @@ type waitTime struct {
 	since time.Time
 	// earlier is the sum of the periods of waiting that have ended.
 	earlier time.Duration
+	// until is when open last fell to 0.
+	until time.Time
 }
 
 // begin records that a model has got a request.
@@ -32,7 +34,8 @@ func (w *waitTime) end() {
 	defer w.mu.Unlock()
 	w.open--
 	if w.open == 0 {
-		w.earlier += time.Since(w.since)
+		w.until = time.Now()
+		w.earlier += w.until.Sub(w.since)
 	}
 }
 
@@ -51,4 +54,14 @@ func (w *waitTime) total() time.Duration {
 		return w.earlier + time.Since(w.since)
 	}
 	return w.earlier
+}
+
+// last returns the last time at which a model had a request.
+func (w *waitTime) last() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.open > 0 {
+		return time.Now()
+	}
+	return w.until
 }
