@@ -13,6 +13,8 @@ type Original struct {
 	// Empty has the columns whose cell is null or empty in a table, such as Parquet or CSV. A table cannot say
 	// whether the row lacks such a column.
 	Empty []string `json:",omitempty"`
+	// Cells says that the row is from a CSV file, so that its texts may stand for numbers or lists.
+	Cells bool `json:",omitempty"`
 }
 
 // OriginalTruth returns the ground truth as the dataset's file has it.

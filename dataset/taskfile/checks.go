@@ -60,13 +60,34 @@ func (r *row) checkMedia(messages []rollout.Message) error {
 	return nil
 }
 
-// noteChatTemplate warns of a prompt to which a chat template was applied before it was stored.
+// beforeFirstTurn matches what a chat template writes before its first turn, such as <s> or <|begin_of_text|>.
+var beforeFirstTurn = lazyregexp.New(`^\s*(?:(?:<[^<>]*>|\[gMASK\])\s*){0,2}$`)
+
+// noteChatTemplate reports a prompt to which a chat template was applied before it was stored.
 func (r *row) noteChatTemplate(messages []rollout.Message) {
 	for _, m := range messages {
-		if i := slices.IndexFunc(turnMarks, func(mark string) bool { return strings.Contains(m.Content, mark) }); i >= 0 {
-			r.note(fmt.Sprintf("the prompt has the text of control tokens, such as %s: it seems to have a chat template already, and gets it a second time; "+
-				"name a column with the plain question or the messages in tasks.columns.prompt", turnMarks[i]))
+		for _, mark := range turnMarks {
+			before, after, found := strings.Cut(m.Content, mark)
+			if !found {
+				continue
+			}
+			// A template begins the text with a mark, or ends it with the start of a reply. A question can quote one.
+			endsWithMark := len(strings.Fields(after[max(0, strings.LastIndex(after, mark)):])) <= 1 && !strings.ContainsAny(after[max(0, len(after)-2):], ".?")
+			if beforeFirstTurn.MatchString(before) || endsWithMark {
+				r.misread(fmt.Sprintf("the prompt has control tokens such as %s, so it has a chat template already, and would get a second one; "+
+					"store the plain question or the messages, and name that column in tasks.columns.prompt", mark))
+				return
+			}
+			r.note(fmt.Sprintf("the prompt has the text of control tokens, such as %s; if that is a chat template, name a column with the plain question in tasks.columns.prompt", mark))
 		}
+	}
+}
+
+// notePaddedTruth warns of a ground truth from Parquet or Arrow that has a key whose value is null. Such a file gives
+// each object the keys of all rows, so the null may not be the row's own. Removing it would erase real nulls.
+func (r *row) notePaddedTruth(name string, truth gjson.Result) {
+	if r.kind == rowfile.Columnar && truth.IsObject() && len(members(truth)) < len(truth.Map()) {
+		r.note(name + " has keys that are null, which this file format adds for the keys of other rows; ignore them when you compare, or store the object as a text of JSON")
 	}
 }
 

@@ -37,7 +37,7 @@ func (r *row) showChoices(messages []rollout.Message, truth gjson.Result) error 
 	}
 	name, options := r.choices()
 	if len(options) == 0 {
-		return r.checkUnreadableChoices(name, messages)
+		return r.checkUnreadableChoices(name, messages, truth)
 	}
 	r.noteTextOrPosition(options, truth)
 	// Options from a column that the user names are always added. Options from any other column are added only if a
@@ -50,7 +50,7 @@ func (r *row) showChoices(messages []rollout.Message, truth gjson.Result) error 
 
 // checkUnreadableChoices handles a row in which no options were found. name is the column that should
 // have them, or empty.
-func (r *row) checkUnreadableChoices(name string, messages []rollout.Message) error {
+func (r *row) checkUnreadableChoices(name string, messages []rollout.Message, truth gjson.Result) error {
 	if name == "" {
 		return nil
 	}
@@ -64,7 +64,12 @@ func (r *row) checkUnreadableChoices(name string, messages []rollout.Message) er
 	}
 	// The value may be options that cannot be read, such as ['cod' ... 'wren'], which NumPy has shortened.
 	if !shows(messages, unquoted(v)) && !among(r.template.columns())(name) {
-		r.note(fmt.Sprintf("the prompt does not show %s, which is no list of texts; add {%[1]s} to tasks.columns.prompt, or confirm this with tasks.choices: none", name))
+		text := fmt.Sprintf("the prompt does not show %s, which is no list of texts; add {%[1]s} to tasks.columns.prompt, or confirm this with tasks.choices: none", name)
+		if optionLetter.MatchString(truth.Str+")") && !enumeration.MatchString(messages[len(messages)-1].Content) {
+			r.misread(text, name)
+		} else {
+			r.note(text)
+		}
 	}
 	return nil
 }
@@ -88,7 +93,13 @@ func (r *row) guessToAdd(name string, options []string, messages []rollout.Messa
 	// no letter, no position and none of the options, the list is probably about something else.
 	truthFits := !truth.Exists() || pointsAtOption.MatchString(truth.String()) || slices.Contains(options, truth.String())
 	if r.template != nil || !truthFits {
-		r.note(fmt.Sprintf("the prompt does not show the options in %s; tasks.choices: %[1]s adds them, and none confirms this", name))
+		text := fmt.Sprintf("the prompt does not show the options in %s; tasks.choices: %[1]s adds them, and none confirms this", name)
+		// The model can find the text of an option without the list, but not its letter.
+		if pointsAtOption.MatchString(truth.String()) && !slices.Contains(options, truth.String()) {
+			r.misread(text, name)
+		} else {
+			r.note(text)
+		}
 		return false
 	}
 	// Without the options, the model could not know that "B" is the answer.

@@ -10,10 +10,11 @@
 //     written as 1, and keys whose value is null are left out.
 //  4. Row and Original have the values as the file has them. Row has every column of the data
 //     set; one that this row does not have is null, and Original leaves it out. The bytes of a picture are a data URL.
-//     NaN, Infinity and other bytes that are no text are null. Meta has sha256:HASH for a picture's bytes.
+//     NaN and bytes that are no text are null. Infinity is 1e999, which Python reads as infinity. Meta has sha256:HASH for a picture's bytes.
 //  5. An error about a row is a [RowError]. It names the file and the line, or the number of
 //     the row, from 1. The other rows can still be read.
 //  6. A guess that changes what the model sees is in [Set.Notes], with the key that decides.
+//     If it makes a task wrong, it is in [Set.Mistakes] too.
 //
 // [Columns] says which columns a task is made from. To read the first 100 tasks:
 //

@@ -12,19 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestInfinityIsNamed(t *testing.T) {
-	const before = `{"prompt": "To Infinity", "missing": NaN, "word": "Infinity", "bounds": `
-	withNull := opened(t, before+`{"low": [null]}}`, Config{})
-	assert.Empty(t, withNull.Infinities())
-	for _, number := range []string{"Infinity", "-Infinity"} {
-		set := opened(t, before+`{"low": [`+number+`]}}`, Config{})
-		require.Len(t, set.Infinities(), 1)
-		assert.Contains(t, set.Infinities()[0], "1: Infinity in the column bounds is read as null")
-		assert.Equal(t, withNull.Fingerprint(), set.Fingerprint())
-	}
+func TestInfinityStaysANumber(t *testing.T) {
+	set := opened(t, `{"prompt": "To Infinity", "missing": NaN, "word": "Infinity", "bounds": [-Infinity, Infinity]}`, Config{})
+	assert.Contains(t, string(firstTask(t, set).Row), `"missing":null,"word":"Infinity","bounds":[-1e999,1e999]`)
+	shown := firstTask(t, opened(t, `{"limit": -Infinity}`, withPrompt("Stay above {limit}")))
+	assert.Equal(t, "Stay above -inf", shown.Messages[0].Content)
 }
 
-func TestInfinityInArrowIsNamed(t *testing.T) {
+func TestInfinityInArrowKeepsItsSign(t *testing.T) {
 	schema := arrow.NewSchema([]arrow.Field{
 		{Name: "prompt", Type: arrow.BinaryTypes.String}, {Name: "cost", Type: arrow.PrimitiveTypes.Float64},
 	}, nil)
@@ -36,7 +31,7 @@ func TestInfinityInArrowIsNamed(t *testing.T) {
 	require.NoError(t, w.Close())
 
 	set := opened(t, file.String(), Config{})
-	require.Len(t, set.Infinities(), 1)
-	assert.Contains(t, set.Infinities()[0], "the column cost")
-	assert.Equal(t, firstTask(t, opened(t, `{"prompt": "Go", "cost": null}`, Config{})).ID, firstTask(t, set).ID)
+	same := opened(t, `{"prompt": "Go", "cost": -Infinity}`, Config{})
+	assert.Equal(t, same.Fingerprint(), set.Fingerprint())
+	assert.Equal(t, firstTask(t, same).Row, firstTask(t, set).Row)
 }

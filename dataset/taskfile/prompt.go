@@ -104,7 +104,7 @@ func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 		return list, nil
 	}
 	if strings.Contains(v.Str, "role") && strings.Contains(v.Str, "content") {
-		r.note(from.Prompt + " looks like a list of messages that cannot be read, so the model sees it as one text; write it with json.dumps")
+		r.misread(fmt.Sprintf(`%s looks like a list of messages that cannot be read; write it with json.dumps, or keep it a text with tasks.columns.prompt: "{%[1]s}"`, from.Prompt))
 	}
 	return v, nil
 }

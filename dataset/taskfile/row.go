@@ -64,6 +64,9 @@ func (r *row) bad(reason, fix string) error { return &RowError{r.origin, reason,
 
 func (r *row) note(text string) { r.notes.add(r.origin, text) }
 
+// misread records that the row gives a wrong task. unseen is that of [Mistake].
+func (r *row) misread(text string, unseen ...string) { r.notes.addMistake(r.origin, text, unseen) }
+
 // read reads a row of a file.
 func (r *row) read(from rowfile.Row, f file) (err error) {
 	r.origin, r.kind, r.spelling, r.w.sorted = from.Origin(f.path), from.Kind, f.spelling, true
@@ -89,7 +92,6 @@ func (r *row) read(from rowfile.Row, f file) (err error) {
 	case r.text[0] != '{':
 		return r.bad(clip(text)+", want an object", "write one JSON object per row")
 	case r.template == nil || !gjson.Valid(text): // a template shows objects with the spaces of the file
-		r.noteInfinities(text)
 		text = r.text
 	}
 	if r.whole = r.text; r.config.Solved != "" {
@@ -147,6 +149,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	var truth, said gjson.Result
 	from.Truth, truth = r.pick(r.config.Columns.Truth, usual.truth)
 	r.noteTruthAsText(from.Truth, truth)
+	r.notePaddedTruth(from.Truth, truth)
 	r.findPictures()
 	if t.Solved, err = r.solvedConversation(); err != nil {
 		return t, from, err

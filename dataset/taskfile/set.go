@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/dataset/taskfile/internal/rowfile"
 	"focus/dataset/taskfile/internal/spool"
 	"focus/rollout"
 )
@@ -144,6 +145,7 @@ func (s *Set) outline(i int) (t rollout.Task, from Columns, err error) {
 	t.Index = s.config.Offset + i
 	t.Origin = s.row.origin
 	t.Original.Empty = s.row.emptyCells(s.fileOf(i))
+	t.Original.Cells = s.row.kind == rowfile.Cells
 	if len(s.row.written) < len(s.columns) {
 		t.Original.Row = t.Row
 		t.Row = withNulls(t.Row, s.row.written, s.columns)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"focus/dataset/taskfile/internal/jsontext"
-	"focus/internal/fault/notice"
 )
 
 // surveyRows is the most rows that are read when a data set is opened, so that their warnings are known at the start.
@@ -101,13 +100,3 @@ func (s *Set) someRowHas(ctx context.Context, name string) bool {
 	}
 	return false
 }
-
-// notes has the warnings about a data set, including the warnings about guesses.
-type notes struct{ channel, infinities notice.Channel }
-
-// add records a warning, with the first place where it applies.
-func (n *notes) add(place, text string) { n.channel.WarnAbout(notice.TaskGuess, text, place+": "+text) }
-
-func (n *notes) about(place string) func(string) { return func(text string) { n.add(place, text) } }
-
-func (n *notes) all() []string { return n.channel.Texts() }

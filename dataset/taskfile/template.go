@@ -2,11 +2,13 @@ package taskfile
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
 	"focus/internal/text/lazyregexp"
+	"focus/internal/text/pyjson"
 
 	"github.com/tidwall/gjson"
 )
@@ -92,7 +94,7 @@ func (r *row) fill(truth string) (string, error) {
 		case !v.Exists():
 			missing = append(missing, p.text)
 		case tells:
-			r.note(fmt.Sprintf("the prompt shows the model the truth column %s; in tasks.columns.prompt, write {{%[1]s}} for the word in braces, or {%[1]s:plain} if this is meant", p.column))
+			r.noteTruthShown(p.column, truth, b.String())
 			fallthrough
 		default:
 			b.WriteString(r.format(p, v))
@@ -102,6 +104,22 @@ func (r *row) fill(truth string) (string, error) {
 		return "", r.bad("the row has no "+strings.Join(missing, ", "), "name the columns as the file does in tasks.columns.prompt, and double the braces that are text")
 	}
 	return b.String(), nil
+}
+
+// announcesAnswer matches a text after which the answer follows.
+var announcesAnswer = lazyregexp.New(`(?i)(answer|####)(\s+is)?\W*$`)
+
+// noteTruthShown reports that a template shows a column with the name of a ground truth, after the text before.
+func (r *row) noteTruthShown(column, truth, before string) {
+	text := fmt.Sprintf("the prompt shows the model the truth column %s; in tasks.columns.prompt, write {{%[1]s}} for the word in braces, or {%[1]s:plain} if this is meant", column)
+	// In "Reach {target} with {nums}" the truth is a part of the question. So is a solution that the model must check,
+	// if the job names another column as the truth.
+	isOther := r.config.Columns.Truth != "" && !sameName(column, truth) && !strings.HasPrefix(truth, column+".")
+	if (sameName(column, "target") || isOther) && !announcesAnswer.MatchString(before) {
+		r.note(text)
+		return
+	}
+	r.misread(text)
 }
 
 // format returns a value in the form that a piece asks for. Without one, the entries of a list
@@ -121,6 +139,8 @@ func (r *row) format(p piece, v gjson.Result) string {
 		return jsontext.Spaced(v.Raw)
 	case v.IsObject() && (p.form == "letters" || p.form == "" && isChoices) && optionsOf(v) != nil:
 		return lettered(optionsOf(v))
+	case math.IsInf(v.Num, 0):
+		return pyjson.FloatRepr(v.Num)
 	case !v.IsArray():
 		return v.String()
 	case p.form == "plain":

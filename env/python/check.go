@@ -32,7 +32,8 @@ func (s *scorer) check(tasks []rollout.Task) error {
 	for _, t := range tasks {
 		for _, name := range s.Truths {
 			if len(t.Truth) == 0 && gjson.GetBytes(columns(t), name).Type == gjson.Null {
-				s.warn(notice.RewardParameter, "truth", "%s has no correct answer, so %s is None; see tasks.columns.truth", rowOf(t), name)
+				s.warn(notice.RewardParameter, "truth", "%s has no correct answer, so %s would be None. Remove the row, or name its column in tasks.columns.truth. "+
+					"If the reward expects such rows, write `warnings: {reward-parameter: ignore}`", rowOf(t), name)
 			}
 		}
 	}
@@ -45,7 +46,7 @@ func (s *scorer) reportClash(t rollout.Task) {
 	switch {
 	case named == "" || s.Answer == "" || slices.Contains(s.Names, named) || !gjson.GetBytes(columns(t), s.Answer).Exists():
 	case s.Convention == "plain" || s.Answer == "ground_truth":
-		s.warn(notice.RewardParameter, "clash", "the parameter %s gets the column %q (tasks.columns.truth), not the column of its own name. A parameter `row` gets all columns", s.Answer, named)
+		s.warn(notice.RewardGuess, "clash", "the parameter %s gets the column %q (tasks.columns.truth), not the column of its own name. A parameter `row` gets all columns", s.Answer, named)
 	default:
 		s.warn(notice.RewardParameter, "clash", "as in %s, the parameter %s gets the column of its own name, not %q (tasks.columns.truth). Rename it to ground_truth to get that one", s.Convention, s.Answer, named)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goccy/go-json"
 
+	"focus/internal/text/pyjson"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )
@@ -32,6 +33,7 @@ type frame struct {
 	Args       map[string]any    `json:"args,omitempty"`
 	Versions   map[string]string `json:"versions,omitempty"`
 	Owner      *owner            `json:"owner,omitempty"`
+	Inputs     bool              `json:"inputs,omitempty"`
 	Watch      bool              `json:"watch,omitempty"`
 	Trainer    json.RawMessage   `json:"trainer,omitempty"`
 
@@ -62,9 +64,11 @@ type frame struct {
 	Text     *string           `json:"text,omitempty"`
 	Call     *toolCall         `json:"call,omitempty"`
 
-	// Absent has the columns that are null in Row because only other rows have them. Empty is that of [rollout.Original].
+	// Absent has the columns that are null in Row because only other rows have them. Empty and Cells are those of
+	// [rollout.Original].
 	Absent []string `json:"absent,omitempty"`
 	Empty  []string `json:"empty,omitempty"`
+	Cells  bool     `json:"cells,omitempty"`
 
 	// Parts has the content of each of Messages that has pictures, by its index. [frame.call] sets it.
 	Parts map[int][]content.Part `json:"parts,omitempty"`
@@ -100,6 +104,7 @@ type sample struct {
 	Row         json.RawMessage              `json:"row"`
 	Absent      []string                     `json:"absent,omitempty"`
 	Empty       []string                     `json:"empty,omitempty"`
+	Cells       bool                         `json:"cells,omitempty"`
 	Truth       json.RawMessage              `json:"truth"`
 	Seed        int64                        `json:"seed"`
 }
@@ -160,6 +165,7 @@ func truth(t rollout.Task) json.RawMessage {
 // call returns the call that sends f. The text what names it in errors.
 func (f frame) call(limit time.Duration, what string) (*call, error) {
 	f.Limit = limit.Seconds()
+	f.Args = pyjson.KeepFloatsIn(f.Args)
 	if err := f.loadPictures(); err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}

@@ -38,7 +38,7 @@ func (e *event) events() (all []*event) {
 func openFrame(w *World, task rollout.Task) frame {
 	return frame{
 		Op: "open", Fn: w.fn, Origin: w.host.origin(task.Origin), Messages: whole(task.Messages), Seed: task.Seed,
-		Row: columns(task), Absent: absentColumns(task), Empty: task.Original.Empty,
+		Row: columns(task), Absent: absentColumns(task), Empty: task.Original.Empty, Cells: task.Original.Cells,
 	}
 }
 

@@ -121,8 +121,10 @@ type Host struct {
 	// loaded are the calls that every new process gets first.
 	loaded []*call
 	// paths and files are those of [Host.Paths] and [Host.Files].
-	paths    []string
-	files    map[string]string
+	paths []string
+	files map[string]string
+	// inputs are those of [Host.Inputs].
+	inputs   []string
 	sessions sessions
 	// deadly counts for each reset and step of an environment the workers that ended in it.
 	deadly map[string]int
@@ -185,6 +187,7 @@ func (h *Host) name(what string) string {
 func (h *Host) do(ctx context.Context, c *call, out any) error {
 	r, err := h.confirmAnswer(ctx, c, h.exchange(ctx, c)).withRemarks(out)
 	c.blocked = r.blocked
+	h.noteInputs(r.inputs)
 	if err == nil && c.together {
 		h.noteRan(c, r.ran)
 	}

@@ -39,6 +39,7 @@ type loadedFiles struct {
 // in all of them, into out.
 func (h *Host) loadInAll(ctx context.Context, f frame, out any) error {
 	f.Op, f.Owner = "load", h.owner
+	f.Inputs = h.job.Version == nil // the run of a trainer is never taken for the result of a job
 	if h.job.Modules != nil && !h.inCaller() {
 		f.Modules = h.job.Modules
 	}

@@ -27,7 +27,7 @@ func (s *scorer) noteOutputColumn(tasks []rollout.Task) {
 	}
 	s.outputIsColumn.Store(true)
 	if slices.Contains(s.Names, outputName) {
-		s.warn(notice.RewardParameter, "output column", "the parameter output gets the column of that name, and not the program's output. For that, rename the column, or write `def score(output, row)`")
+		s.warn(notice.RewardGuess, "output column", "the parameter output gets the column of that name, and not the program's output. For that, rename the column, or write `def score(output, row)`")
 	}
 }
 

@@ -143,6 +143,7 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 	case a := <-p.result.answer:
 		r, err := a.withRemarks(p.returned)
 		p.code.warnOfConverted(ctx, r.converted)
+		p.code.host.noteInputs(r.inputs)
 		if r.blocked > longBlocked {
 			p.code.warn(notice.PythonBlocked, "blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
 		}

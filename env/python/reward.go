@@ -75,6 +75,8 @@ type scorer struct {
 	ofPythonEnv bool
 	// These say that the rows have a column `pictures`, `notes` or `turn_agents`.
 	picturesIsColumn, notesIsColumn, turnAgentsIsColumn atomic.Bool
+	// firstVersion is the version of the weights at the first score.
+	firstVersion atomic.Pointer[rollout.PolicyVersion]
 	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
 	turn chan struct{}
 	loadedReward
@@ -140,7 +142,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 		}
 		s.host.sessions.expect()
 	}
-	s.warnOfGuesses(notice.RewardForm, s.Guesses)
+	s.warnOfGuesses(notice.RewardGuess, s.Guesses)
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: s.called(), NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)
 	r.ComparesAssumed = r.Compares && c.Compares == nil && !s.reads(partEpisode)
@@ -294,7 +296,7 @@ func (s *scorer) frameOf(samples []reward.Sample) (frame, error) {
 			Single: one.Single, MultiTurn: one.MultiTurn, Tools: hasTools(one),
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one), Agents: s.agentsOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
-			Origin: s.host.origin(one.Task.Origin), Absent: absentColumns(one.Task), Empty: one.Task.Original.Empty,
+			Origin: s.host.origin(one.Task.Origin), Absent: absentColumns(one.Task), Empty: one.Task.Original.Empty, Cells: one.Task.Original.Cells,
 		}
 		s.addParts(&f.Samples[i], one)
 		if err := s.addEpisode(&f.Samples[i], &samples[i], &outlines); err != nil {
@@ -342,10 +344,10 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	}
 	var a scoreAnswer
 	err = s.do(ctx, c, timelimit.Call{Tool: f.Op, Input: c.body}, &a)
-	s.warnOfGuesses(notice.RewardForm, a.Guesses)
+	s.warnOfGuesses(notice.RewardGuess, a.Guesses)
 	if a.NeedsEnv {
 		s.host.sessions.expectLate(s)
-		s.warnOfGuesses(notice.RewardForm, []string{s.Name + " reads the environment without naming `episode.env`, so its first groups lack the object. " +
+		s.warnOfGuesses(notice.RewardGuess, []string{s.Name + " reads the environment without naming `episode.env`, so its first groups lack the object. " +
 			"Their tools run again, unless its weight is 0. Write `episode.env` in its code"})
 		return nil, fmt.Errorf("%s: %w", s.path, scoring.ErrNeedsEnv)
 	}

@@ -68,8 +68,14 @@ func (s *scorer) otherForm(ctx context.Context, samples []reward.Sample) string 
 	if slices.Contains([]string{"", other.values()}, same.values()) {
 		return ""
 	}
-	return fmt.Sprintf("It gets %s, and so gives %s to some rollouts. With %s it gives them %s. For that form, %s",
+	text := fmt.Sprintf("It gets %s, and so gives %s to some rollouts. With %s it gives them %s. For that form, %s",
 		same.Form, same.values(), other.Form, other.values(), other.Declaration)
+	// Code for a text often runs with a list of messages too, and then sees nothing of the reply. The other way round
+	// proves nothing: `len(completion) < 20` is right for a text, and differs for messages.
+	if same.Form == "messages" {
+		s.warn(notice.RewardForm, "other form", "%s gave one value to a whole group. %s. To keep messages, %s", s.Name, text, same.Declaration)
+	}
+	return text
 }
 
 // tryForm scores samples in the form "same" or "other", only for a warning. After an error it returns no scores, because

@@ -121,11 +121,11 @@ func (s *scorer) notePartColumns(tasks []rollout.Task) {
 	const warning = "the parameter %s gets the column of that name, and not %s. For those, rename the column"
 	if isColumn(partNotes) {
 		s.notesIsColumn.Store(true)
-		s.warn(notice.RewardParameter, "notes column", warning, partNotes, "the notes that the model writes in folds")
+		s.warn(notice.RewardGuess, "notes column", warning, partNotes, "the notes that the model writes in folds")
 	}
 	if isColumn(partTurnAgents) {
 		s.turnAgentsIsColumn.Store(true)
-		s.warn(notice.RewardParameter, "turn_agents column", warning, partTurnAgents, "the agents of the turns")
+		s.warn(notice.RewardGuess, "turn_agents column", warning, partTurnAgents, "the agents of the turns")
 	}
 }
 

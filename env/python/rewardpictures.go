@@ -23,7 +23,7 @@ func (s *scorer) notePicturesColumn(tasks []rollout.Task) {
 	hasColumn := func(t rollout.Task) bool { return gjson.GetBytes(columns(t), picturesName).Exists() }
 	if s.ReadsPictures && slices.ContainsFunc(tasks, hasColumn) {
 		s.picturesIsColumn.Store(true)
-		s.warn(notice.RewardParameter, "pictures column", "the parameter pictures gets the column of that name, and not the images of the rollout. For those, rename the column")
+		s.warn(notice.RewardGuess, "pictures column", "the parameter pictures gets the column of that name, and not the images of the rollout. For those, rename the column")
 	}
 }
 

@@ -130,6 +130,8 @@ type answerLine struct {
 	Blocked float64
 	// Converted has the warnings about values outside of their lists of forms, by function and place.
 	Converted map[string]string
+	// Inputs has the files that the user's code has read since the last answer that named some.
+	Inputs []string
 }
 
 // remarks are what a worker reports about a call beside its result.
@@ -137,6 +139,7 @@ type remarks struct {
 	// ran is how long the call kept the main thread of its worker, and blocked the part of that without use of the CPU.
 	ran, blocked time.Duration
 	converted    map[string]string
+	inputs       []string
 }
 
 // withRemarks is read that also returns the worker's remarks.
@@ -155,6 +158,7 @@ func (a answer) withRemarks(out any) (remarks, error) {
 		ran:       time.Duration(line.Ran * float64(time.Second)),
 		blocked:   time.Duration(line.Blocked * float64(time.Second)),
 		converted: line.Converted,
+		inputs:    line.Inputs,
 	}, nil
 }
 

@@ -18,10 +18,15 @@ func (s *scorer) step() int {
 		return 0
 	}
 	version := s.host.job.Version()
+	s.firstVersion.CompareAndSwap(nil, &version)
 	found := stepName.FindStringSubmatch(string(version))
 	if found == nil {
+		code := notice.TrainerState
+		if version == *s.firstVersion.Load() {
+			code = notice.RewardGuess // step 0 is right if the training begins with these weights
+		}
 		if s.Trainer {
-			s.warn(notice.TrainerState, "version", "the version %q of the weights names no step, so trainer_state.global_step is 0. Name each version by its step, such as 120 or step-120", version)
+			s.warn(code, "version "+code.Name, "the version %q of the weights names no step, so trainer_state.global_step is 0. Name each version by its step, such as 120 or step-120", version)
 		}
 		return 0
 	}
@@ -29,16 +34,16 @@ func (s *scorer) step() int {
 	return step
 }
 
-// warnOfTrainerState warns at the start if the reward reads values of trainer_state that neither a trainer nor the job gives.
+// warnOfTrainerState stops the job at the start if the reward reads values of trainer_state that neither a trainer nor the job gives.
 func (s *scorer) warnOfTrainerState() {
 	switch {
 	case s.Trainer && s.host.job.Version == nil:
-		s.warn(notice.TrainerState, "trainer", "this job has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
-	case s.UnknownState != "" && s.host.job.Version != nil:
+		s.warn(notice.TrainerState, "trainer", "this job has no trainer, so nobody gives the reward its trainer_state. Give the values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
+	case s.UnknownState != "":
 		fix := "Give values in reward.args, such as {trainer_state: {max_steps: 500}}"
-		if s.UnknownState == "max_steps" {
+		if s.UnknownState == "max_steps" && s.host.job.Version != nil {
 			fix = "Pass max_steps to Job"
 		}
-		s.warn(notice.TrainerState, "trainer", "the trainer has not told focus %s of trainer_state, which therefore has a value that never changes. %s; see `focus help trainer-state`", s.UnknownState, fix)
+		s.warn(notice.TrainerState, "trainer", "the reward reads %s of trainer_state, which nobody has given. %s; see `focus help trainer-state`", s.UnknownState, fix)
 	}
 }

@@ -51,9 +51,14 @@ const decimal = `(\d+(?:,\d+)*(?:\.\d+)?|\.\d+)`
 
 // numeral matches a number in plain text. Its groups are: two signs, before and after a
 // currency; a mixed number in three parts; a decimal; and what may follow the decimal, which
-// is a denominator, an exponent of 10 in two forms, or a power.
+// is a denominator, an exponent of 10 in two forms, or a power. Last come the sign %, and
+// words such as million.
 var numeral = lazyregexp.New(`([-+]?)(?:[$€£¥]+\s?)?([-+]?)(?:(\d+)\s+(\d+)/(\d+)|` + decimal +
-	`(?:\s?/\s?` + decimal + `|[eE]([-+]?\d+)|\s*[*x]\s*10\s*\^\s*\{?\s*([-+]?\d+)\s*\}?|\^\{?([-+]?\d+)\}?)?)(\s?%)?`)
+	`(?:\s?/\s?` + decimal + `|[eE]([-+]?\d+)|\s*[*x]\s*10\s*\^\s*\{?\s*([-+]?\d+)\s*\}?|\^\{?([-+]?\d+)\}?)?)(\s?%)?` +
+	`((?i:[ -]*(?:hundred|thousand|million|billion|trillion|lakh|crore)s?\b)*)`)
+
+// scaleWords has the values of the last group of numeral.
+var scaleWords = map[string]int64{"hundred": 1e2, "thousand": 1e3, "lakh": 1e5, "million": 1e6, "crore": 1e7, "billion": 1e9, "trillion": 1e12}
 
 var (
 	// inName matches a text whose last sign belongs to a name, an exponent or a denominator,
@@ -145,6 +150,9 @@ func parseNumber(text string, m []int) *number {
 	}
 	if n.value == nil {
 		return nil
+	}
+	for word := range strings.FieldsSeq(strings.ReplaceAll(strings.ToLower(group(12)), "-", " ")) {
+		n.value.Mul(n.value, big.NewRat(scaleWords[strings.TrimSuffix(word, "s")], 1))
 	}
 	operator := group(1) != "" && operand.MatchString(end(text[:m[0]]))
 	if operator {

@@ -18,6 +18,8 @@ type Document struct {
 
 	name string
 	root *yaml.Node
+	// text is the file and its overrides. It shows the spaces before a comment, which nodes do not keep.
+	text string
 }
 
 // Parse reads one YAML document, or a JSON text. Errors begin with name.
@@ -38,7 +40,7 @@ func Parse(name string, text []byte) (*Document, error) {
 	if err := checkLimits(root); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return &Document{name: name, root: root}, nil
+	return &Document{name: name, root: root, text: string(text)}, nil
 }
 
 // child returns the value of a key, or nil. m can be nil.
@@ -55,7 +57,9 @@ func child(m *yaml.Node, key string) *yaml.Node {
 }
 
 // Decode fills a struct. Keys that are absent leave the field as it is.
-func (d *Document) Decode(into any) error { return d.Named(decodeInto("", d.root, into)) }
+func (d *Document) Decode(into any) error {
+	return d.Named(errors.Join(keepArgs("", d.root), decodeInto("", d.root, into)))
+}
 
 // Named puts the name of the file before every problem of err. nil stays nil.
 func (d *Document) Named(err error) error {
@@ -75,7 +79,7 @@ func (d *Document) JSON(without ...string) ([]byte, error) {
 	for _, k := range without {
 		delete(m, k)
 	}
-	b, err := json.Marshal(m)
+	b, err := json.Marshal(withExactArgs(m))
 	if err != nil {
 		return nil, fmt.Errorf("%s: a key is not text: %w", d.name, err)
 	}

@@ -12,50 +12,62 @@ import (
 	"focus/internal/text/lazyregexp"
 )
 
-// Misread warns of each value without quotes that YAML reads otherwise than it looks. A list at the key quotes has
+// Misread reports each value without quotes that YAML reads otherwise than it looks. A list at the key quotes has
 // words of a model, and is checked as [MisreadQuotes] does.
 func (d *Document) Misread(quotes string) []notice.Warning {
-	f := misreadFinder{name: d.name, quotes: item(d.root, keysOf(quotes)...)}
+	f := misreadFinder{name: d.name, text: d.text, quotes: item(d.root, keysOf(quotes)...)}
 	f.walk(d.root)
 	return f.found
 }
 
 // MisreadQuotes is [Document.Misread] for a file whose list has words of a model. Those can have any "#", and any sign
-// in a number, so fewer spellings count as meant.
-func MisreadQuotes(name string, list *yaml.Node) []notice.Warning {
-	f := misreadFinder{name: name}
+// in a number, so fewer spellings count as meant. text is the whole file.
+func MisreadQuotes(name string, text []byte, list *yaml.Node) []notice.Warning {
+	f := misreadFinder{name: name, text: string(text)}
 	f.walkQuotes(list)
 	return f.found
 }
 
 type misreadFinder struct {
-	name   string
-	quotes *yaml.Node
-	found  []notice.Warning
+	name, text string
+	quotes     *yaml.Node
+	found      []notice.Warning
 }
 
 var (
-	// paddedOrLong matches the whole numbers that are likely an id: 01234, and those beyond 64 bits.
-	paddedOrLong = lazyregexp.New(`^(0\d+|\d{20,})$`)
+	// likelyID matches the numbers that are likely an id: 01234, +4930123, and whole numbers beyond 64 bits.
+	likelyID = lazyregexp.New(`^([-+]?0[\d_]*\d|\+\d{7,}|-?\d{20,})$`)
 	// answerLine is the last line of a solution in GSM8K.
 	answerLine = lazyregexp.New(`(?m)^#### .*\d`)
 )
 
-// walk checks the values of a job. A comment after one word, or one that begins with "# ", counts as meant.
+// walk checks the values of a job.
 func (f *misreadFinder) walk(n *yaml.Node) {
 	if n == f.quotes && n.Kind == yaml.SequenceNode {
 		f.walkQuotes(n)
 		return
 	}
-	if isUnquoted(n) && strings.Contains(n.Value, " ") && n.LineComment != "" && !strings.HasPrefix(n.LineComment, "# ") {
+	if f.isCut(n, cutsSentence) || f.losesNextLine(n) {
 		f.cut(n)
 	}
-	if isUnquoted(n) && paddedOrLong.MatchString(n.Value) {
+	if isUnquoted(n) && likelyID.MatchString(n.Value) {
 		f.number(n)
 	}
-	for _, inner := range n.Content {
-		f.walk(inner)
+	for i, inner := range n.Content {
+		isValue := n.Kind == yaml.MappingNode && i%2 == 1
+		if isValue && f.isSwallowed(n.Content[i-1], inner) {
+			f.cut(inner)
+		}
+		// A Python object gets the script's own values, and not what YAML makes of them.
+		if !isValue || n.Content[i-1].Value != argsKey || !namesObject(n) {
+			f.walk(inner)
+		}
 	}
+}
+
+func namesObject(section *yaml.Node) bool {
+	path := child(section, "path")
+	return path != nil && strings.HasPrefix(path.Value, "object:")
 }
 
 func (f *misreadFinder) walkQuotes(n *yaml.Node) {
@@ -63,24 +75,21 @@ func (f *misreadFinder) walkQuotes(n *yaml.Node) {
 	if line := answerLine.FindString(n.HeadComment + "\n" + n.FootComment); line != "" {
 		f.warn(notice.TextCut, n, "YAML takes the line %.40q near it for a comment. If it belongs to a reply, put the reply in quotes", line)
 	}
-	if isUnquoted(n) && n.Tag == "!!str" && n.LineComment != "" {
+	if f.isCut(n, cutsReply) {
 		f.cut(n)
 	}
-	if isUnquoted(n) && (paddedOrLong.MatchString(n.Value) || !json.Valid([]byte(n.Value))) {
+	if isUnquoted(n) && (likelyID.MatchString(n.Value) || !json.Valid([]byte(n.Value))) {
 		f.number(n)
 	}
 	for _, inner := range n.Content {
-		// The name of a tool has no "#", so a comment after it is meant.
-		if n.Kind != yaml.MappingNode || inner != child(n, "name") || child(n, "arguments") == nil {
-			f.walkQuotes(inner)
-		}
+		f.walkQuotes(inner)
 	}
 }
 
 func isUnquoted(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Style == 0 }
 
 func (f *misreadFinder) cut(n *yaml.Node) {
-	f.warn(notice.TextCut, n, "the text ends before the #, which begins a comment. If the rest belongs to it, put the text in quotes")
+	f.warn(notice.TextCut, n, "the text ends before the #, which begins a comment. Put the whole text in quotes, or put two spaces before a real comment")
 }
 
 // number warns if n is a number that has lost its spelling.
@@ -89,7 +98,7 @@ func (f *misreadFinder) number(n *yaml.Node) {
 	if n.Tag != "!!int" && n.Tag != "!!float" || n.Decode(&read) != nil || fmt.Sprint(read) == n.Value {
 		return
 	}
-	f.warn(notice.NumberChanged, n, "YAML reads %.40s as the number %v. If it is a text, put it in quotes", n.Value, read)
+	f.warn(notice.NumberChanged, n, `YAML reads %.40s as the number %v. For a text, write "%.40[1]s" with the quotes. Write a number as JSON does`, n.Value, read)
 }
 
 func (f *misreadFinder) warn(code notice.Code, n *yaml.Node, format string, args ...any) {

@@ -18,7 +18,9 @@ type Text struct {
 	Index int
 	// InList says that the value is an item of a list.
 	InList bool
-	Value  string
+	// Overridden says that the value comes from [Document.Set].
+	Overridden bool
+	Value      string
 }
 
 // Rewrite replaces each text value by what change returns.
@@ -32,6 +34,7 @@ func rewritten(n *yaml.Node, at Text, change func(Text) string) *yaml.Node {
 	switch old.Kind {
 	case yaml.ScalarNode:
 		at.Value = old.Value
+		at.Overridden = old.Line == 0
 		if old.Tag == "!!str" {
 			out.Value = change(at)
 		}

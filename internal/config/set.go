@@ -20,6 +20,7 @@ func (d *Document) Set(assignment string) error {
 	if err != nil {
 		return err
 	}
+	d.text += "\n" + assignment
 	at, parent := d.root, d.root
 	for i, key := range keys {
 		parent = at
@@ -49,7 +50,7 @@ func parseAssignment(assignment string) (keys []string, value *yaml.Node, err er
 	if err != nil {
 		return nil, nil, fmt.Errorf("--set %s: the value is not YAML: %s", assignment, strings.TrimPrefix(err.Error(), "yaml: "))
 	}
-	value = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
+	value = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", LineComment: strings.TrimSpace(text)} // as in color=#fff
 	if len(node.Content) > 0 {
 		value = node.Content[0]
 	}

@@ -34,6 +34,18 @@ func TestATextThatACommentCutsGetsAWarning(t *testing.T) {
 		{"a number sign", "Take door #2", 1},
 		{"in quotes", "'Answer after #### please'", 0},
 		{"a real comment", "Be brief # or not", 0},
+		{"a real comment after two spaces", "Be brief  #2 of the rules", 0},
+		{"a real comment after a sentence", "Be brief. #or not", 0},
+		{"a real comment with two signs", "Be brief. ## or not", 0},
+		{"a sign as a word", "Give the # of apples", 1},
+		{"a sign after one word", "Use # for headings", 1},
+		{"a marker after one word", "Answer #### 42", 1},
+		{"a marker after a sentence", "Solve it. #### marks the answer.", 1},
+		{"a marker in the next line", "Solve it and end\n    #### 42", 1},
+		{"a heading below", "Solve it\n  #### the rest\n  count: 1", 0},
+		{"only a marker", "####", 1},
+		{"a phone number", "+4930123456", 1},
+		{"a negative number with a zero", "-010", 1},
 		{"one word", "brief #or not", 0},
 		{"a leading zero", "01234", 1},
 		{"a leading zero in quotes", "'01234'", 0},
@@ -49,7 +61,7 @@ func TestATextThatACommentCutsGetsAWarning(t *testing.T) {
 }
 
 func TestTheRepliesInAJobAreCheckedAsQuotes(t *testing.T) {
-	d, err := Parse("job.yaml", []byte("other:\n- Yes # or no\npolicy:\n  path:\n  - Yes # or no\n"))
+	d, err := Parse("job.yaml", []byte("other:\n- Yes #2\npolicy:\n  path:\n  - Yes #2\n  - No # a real comment\n"))
 	require.NoError(t, err)
 	found := d.Misread("policy.path")
 	require.Len(t, found, 1)
@@ -63,4 +75,30 @@ func TestTheRepliesInAJobAreCheckedAsQuotes(t *testing.T) {
 	d, err = Parse("job.yaml", []byte("policy:\n  path: replies.yaml # by hand\n"))
 	require.NoError(t, err)
 	require.Empty(t, d.Misread("policy.path"))
+}
+
+func TestAFlagHasNoComment(t *testing.T) {
+	for value, want := range map[string]int{"Count # signs": 1, "#fff": 1, "02134": 1, `"Count # signs"`: 0, "C#": 0, "": 0} {
+		d, err := Parse("job.yaml", []byte("{}"))
+		require.NoError(t, err)
+		require.NoError(t, d.Set("env.args.text="+value))
+		require.Len(t, d.Misread("policy.path"), want, value)
+	}
+}
+
+func TestArgsStayAsTheyAreWritten(t *testing.T) {
+	var job struct {
+		Weight float64        `yaml:"weight"`
+		Args   map[string]any `yaml:"args"`
+	}
+	d, err := Parse("job.yaml", []byte("{weight: 1.0, args: {day: 2020-01-02, prices: [1.0, 1, 0.5]}}"))
+	require.NoError(t, err)
+	require.NoError(t, d.Decode(&job))
+	require.Equal(t, "2020-01-02", job.Args["day"])
+	text, err := d.JSON()
+	require.NoError(t, err)
+	require.Contains(t, string(text), `{"day":"2020-01-02","prices":[1.0,1,0.5]},"weight":1}`)
+
+	require.NoError(t, d.Set("args.cap=.inf"))
+	require.ErrorContains(t, d.Decode(&job), `args: ".inf" is not a finite number`)
 }

@@ -22,7 +22,7 @@ from .programs import cancel, load_program, play, used
 from .rewards.episodes import EnvNeeded
 from .rewards.function import Reward
 from .rewards.loading import load_reward
-from .runtime import versions
+from .runtime import inputs, versions
 from .runtime.blame import LOADS, unknown_types
 from .runtime.calls import Call, Limit, Randomness
 from .runtime.files import files_of_job
@@ -56,6 +56,8 @@ SESSIONS: dict[str, Session] = {}  # by their `s`: the open sessions, and the en
 async def load(frame: Frame) -> Mapping[str, object]:
     LOADS.append(time.time())
     versions.DIGESTS.update(frame.get("versions", {}))
+    if frame.get("inputs"):
+        inputs.watch()
     if "owner" in frame:
         from .runtime.owner import watch
 

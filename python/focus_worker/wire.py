@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, cast
 
 from .boundary.results import describe, to_json
 from .operations import OPERATIONS, SESSIONS
-from .runtime import calls
+from .runtime import calls, inputs
 from .runtime.calls import FRAME, STOPS, UNANSWERED, Call
 from .runtime.children import prepare_children
 from .runtime.versions import guard_imports
@@ -145,6 +145,8 @@ class Wire:
             line: AnswerLine = {"ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
             if frame.get("converted"):
                 line["converted"] = frame["converted"]
+            if inputs.NEW and frame["op"] in ("score", "open", "step", "outcome", "play", "begin"):
+                line["inputs"] = inputs.news()
             if frame.get("timed"):
                 line["ran"] = round(frame.get("ran", 0.0), 3)
             answer = to_json({"id": frame["id"], **line})

@@ -4,6 +4,7 @@ import contextlib
 import functools
 import io
 import json
+import math
 import pathlib
 import re
 import uuid
@@ -12,7 +13,7 @@ import warnings
 import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
-from focus_rollouts import play
+from focus_rollouts import JobError, play
 from test_objects import ObjectTest, rewards
 
 ROWS = [
@@ -117,22 +118,32 @@ class Defaults(Columns):
         self.assertEqual(rewards(job.play(ROWS[:2])), [5, 5, 2, 2])
         self.assertNotIn("value-converted", [one["code"] for one in job.warnings()])
 
-    def test_a_table_names_the_default_that_it_replaces(self):
+    def test_an_empty_cell_leaves_the_default(self):
         pathlib.Path("shop.py").write_text(SHOP)
         table = pa.Table.from_pylist([ROWS[1], ROWS[0]])
         pq.write_table(table, "rows.parquet")
         table.to_pandas().to_csv("rows.csv", index=False)
+        want = {"has": 2, "lacks": 5}, []
         for tasks in ("rows.parquet", "rows.csv", table, table.to_pandas()):
             with self.subTest(type(tasks).__name__):
-                got, (told,) = self.played(tasks, env="shop.py")
-                self.assertEqual(got, {"has": 2, "lacks": NONE})
-                self.assertRegex(told, "Shop.reset gets (None|'') .* column bonus, and not its default 5.*`bonus=None`")
-        for reward in (lambda response, bonus=5: 1, lambda completions, bonus=5: [1, 1]):
-            self.assertRegex(self.played(table, reward=reward)[1][0], "gets None .* column bonus")
-        self.assertEqual(self.played(table, reward=lambda response, bonus=None: 1)[1], [])
-        job = self.scripted("x", env="shop.py")
-        job.play(table)
-        self.assertRegex(str(job.warnings()), "Shop.reset gets None .* column bonus")
+                self.assertEqual(self.played(tasks, env="shop.py"), want)
+
+        def plain(response, bonus: int = 5):
+            return bonus
+
+        def batch(completions, bonus: list[int] = 5):
+            return bonus
+
+        for keys in {"reward": plain}, {"reward": batch}, {"env": game(lambda self, bonus=5: float(bonus))}:
+            self.assertEqual(self.played("rows.csv", **keys), want)
+        self.assertEqual(rewards(self.scripted("x", env="shop.py").play(table)), [2, 2, 5, 5])
+
+    def test_reset_gets_a_cell_as_its_hint_says(self):
+        def reset(self, bonus: list[int]):
+            return sum(bonus)
+
+        pathlib.Path("rows.csv").write_text('id,prompt,bonus\na,Go,"[1, 2]"\n')
+        self.assertEqual(self.played("rows.csv", env=game(reset)), ({"a": 3}, []))
 
     def test_a_default_that_may_stand_for_the_whole_list_is_named(self):
         def score(completions, bonus=None):
@@ -208,7 +219,7 @@ class Types(Columns):
 
 
 class RowTools(Columns):
-    def test_tools_that_nothing_reads_are_named(self):
+    def test_tools_that_nothing_reads_are_refused(self):
         ignores = game(lambda self, **row: 1)
 
         class Own:
@@ -222,11 +233,11 @@ class RowTools(Columns):
                 return 1
 
         rows = [{"prompt": "a"}, {"prompt": "b", "tools": TOOLS}, {"prompt": "c", "tools": TOOLS}]
-        (told,) = self.played(rows, env=ignores)[1]
-        self.assertRegex(told, "nothing reads the column tools.* refund.*`schemas")
+        with self.assertRaisesRegex(JobError, "nothing reads the column tools.* refund.*`schemas"):
+            self.played(rows, env=ignores)
         renamed = {"path": [{"prompt": "a", "api": TOOLS}], "columns": {"tools": "api"}}
-        (told,) = self.played(renamed, env=ignores, reward=lambda response, tools=None, **named: 1)[1]
-        self.assertIn("nothing reads the column api", told)
+        with self.assertRaisesRegex(JobError, "nothing reads the column api"):
+            self.played(renamed, env=ignores, reward=lambda response, tools=None, **named: 1)
         readers = {
             "reset": {"env": game(lambda self, tools: 1)},
             "keywords of reset": {"env": game(lambda self, **row: len(row["tools"] or ()))},
@@ -243,5 +254,48 @@ class RowTools(Columns):
     def test_tools_in_later_rows_of_a_trainer(self):
         job = self.scripted("x", env=game(lambda self, **row: 1))
         job.play([{"prompt": "a"}])
-        job.play([{"prompt": "b", "tools": TOOLS}])
-        self.assertIn("tools-unread", [one["code"] for one in job.warnings()])
+        with self.assertRaisesRegex(JobError, "tools-unread"):
+            job.play([{"prompt": "b", "tools": TOOLS}])
+
+
+class WrongPrompts(Columns):
+    READING = {"id": "a", "question": "How many cats?", "context": "Bo has seven."}  # noqa: RUF012
+
+    def test_a_column_must_reach_the_model_in_some_way(self):
+        for keys in {"reward": lambda response: 1}, {"env": game(lambda self, **row: 1)}:
+            with self.assertRaisesRegex(JobError, "does not see context.*task-misread"):
+                self.played([self.READING], **keys)
+        self.assertEqual(self.played([self.READING], env=game(lambda self, context: 1))[0], {"a": 1})
+        confirmed = {"path": [self.READING], "columns": {"prompt": "question"}}
+        self.assertEqual(self.played(confirmed, reward=lambda response: 1), ({"a": 1}, []))
+
+    def test_later_rows_are_refused_too(self):
+        job = self.scripted("x", reward=lambda response: 1)
+        job.play([{"prompt": "a"}])
+        with self.assertRaisesRegex(JobError, "task-misread"):
+            job.play([self.READING])
+
+
+class Values(Columns):
+    def test_a_file_gets_floats_and_infinity(self):
+        code = "def score(response, limit, price): return repr((limit, price)) == \"(-inf, 1.0)\""
+        pathlib.Path("r.py").write_text(code)
+        reward = {"path": "r.py", "args": {"price": 1.0}}
+        rows = [{"id": "a", "prompt": "Go", "limit": -math.inf}]
+        pq.write_table(pa.Table.from_pylist(rows), "rows.parquet")
+        for tasks in rows, "rows.parquet":
+            self.assertEqual(self.played(tasks, reward=reward), ({"a": 1}, []))
+        self.assertEqual(rewards(self.scripted("x", reward=reward).play(rows)), [1, 1])
+
+    def test_a_complete_run_is_not_returned_after_its_data_has_changed(self):
+        code = "import pathlib\nVALUE = int(pathlib.Path('value.txt').read_text())\ndef score(response): return VALUE"
+        pathlib.Path("r.py").write_text(code)
+        data = pathlib.Path("value.txt")
+        for out, reward in ("file", "r.py"), ("object", lambda response: int(data.read_text())):
+            data.write_text("0")
+            for _ in range(2):
+                self.assertEqual(self.played(ROWS[:1], reward=reward, out=out)[0], {"lacks": 0})
+            data.write_text("1")
+            with self.assertRaisesRegex(JobError, "value.txt, which your code reads, has changed"):
+                self.played(ROWS[:1], reward=reward, out=out)
+            self.assertEqual(self.played(ROWS[:1], reward=reward, out=out, replace=True)[0], {"lacks": 1})

@@ -145,13 +145,14 @@ class MixedRunsTest(unittest.TestCase):
         self.assertNotEqual(digest(old), expected)
         self.assertEqual(digest(self.play(reuse=old.path, **keys)), expected)
 
-    def test_a_group_of_one_warns_unless_the_list_is_only_a_convention(self) -> None:
+    def test_a_group_of_one_is_refused_unless_the_list_is_only_a_convention(self) -> None:
         def ranks(episodes: list[Episode]) -> list[int]:
             return list(range(len(episodes)))
 
         def of_trl(completions: list[str], **_: object) -> list[int]:
             return list(map(len, completions))
 
-        self.play(reward=[ranks, of_trl], search={"size": 1})
-        self.assertIn("ranks got one rollout alone", self.said)
-        self.assertNotIn("of_trl got one rollout alone", self.said)
+        self.play(reward=of_trl, search={"size": 1})
+        self.assertNotIn("got one rollout alone", self.said)
+        with self.assertRaisesRegex(JobError, "ranks got one rollout alone"):
+            self.play(reward=ranks, search={"size": 1})

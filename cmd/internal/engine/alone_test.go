@@ -20,11 +20,11 @@ func TestARewardThatComparesGetsNoSingleRolloutWithoutAWarning(t *testing.T) {
 		cause string
 	}{
 		{"a group", tree{won, lost}, settings{compares}, ""},
-		{"a search that reads rewards", tree{won, lost}, settings{compares, early}, "this search"},
-		{"a group of one", tree{won}, settings{compares}, "no other rollout"},
-		{"the other rollout has failed", tree{won, failing(lost, errBug, errBug)}, settings{compares}, "no other rollout"},
+		{"a search that reads rewards", tree{won, lost}, settings{compares, early}, "this search.*reward-alone"},
+		{"a group of one", tree{won}, settings{compares}, "no other rollout.*reward-alone"},
+		{"the other rollout has failed", tree{won, failing(lost, errBug, errBug)}, settings{compares}, "had failed.*group-thinned"},
 		{"it does not compare", tree{won, lost}, settings{early}, ""},
-		{"a list by convention, in a search", tree{won, lost}, settings{compares, assumed, early}, "this search"},
+		{"a list by convention, in a search", tree{won, lost}, settings{compares, assumed, early}, "this search.*reward-alone"},
 		{"a list by convention, in a group of one", tree{won}, settings{compares, assumed}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestARewardThatComparesGetsNoSingleRolloutWithoutAWarning(t *testing.T) {
 				return
 			}
 			require.Len(t, got, 1)
-			require.Regexp(t, "reward0 .*"+c.cause+".*reward-alone", got[0].String())
+			require.Regexp(t, "reward0 .*"+c.cause, got[0].String())
 		})
 	}
 }

@@ -122,7 +122,7 @@ func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardVa
 			v.Text = p.Input(s.scorer.samplesFor(p, []reward.Sample{sample})[0])
 		}
 		v.TakesEpisode = p.TakesEpisode
-		if r.constant && p.OtherForm != nil {
+		if r.constant && !v.Works && p.OtherForm != nil {
 			v.OtherForm = s.tryOtherForm(p, first)
 		}
 		all = append(all, v)

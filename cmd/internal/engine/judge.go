@@ -97,6 +97,7 @@ func (j *rewardScorer) tree(ctx context.Context, t *search.Tree) {
 // score sets the rewards of the given rollouts of one task, and skips the rollouts that have not ended. The rewards see
 // them in the given order. If ctx ends before all rewards are there, the rollouts are cancelled.
 func (j *rewardScorer) score(ctx context.Context, why scoringReason, states ...*rollout.State) {
+	played := len(states)
 	states = slices.DeleteFunc(states, func(s *rollout.State) bool {
 		// A rollout whose environment broke is not scored, because a reward would judge the bug and not the model.
 		// A stopped rollout has its parts from [expansionRun.stopped].
@@ -106,7 +107,7 @@ func (j *rewardScorer) score(ctx context.Context, why scoringReason, states ...*
 		return
 	}
 	defer account.Begin(ctx, account.Reward).End()
-	j.warnIfAlone(why, len(states))
+	j.warnIfAlone(why, played, len(states))
 	samples, unrendered := j.samples(ctx, states)
 	scores := make([][]reward.Score, len(j.rewards))
 	// Rewards that are only recorded run last, so that they cannot change the others. All rewards get the same object

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 
@@ -15,7 +16,7 @@ import (
 )
 
 // checkComplete refuses the complete run in dir if it was made with another model or other code. Otherwise it warns
-// that the user gets old rollouts, because focus cannot see a change in a data file or in an object of a library.
+// that the user gets old rollouts, because focus cannot see a change in a service or in an object of a library.
 func (p *Plan) checkComplete(ctx context.Context, dir string, stop <-chan struct{}) error {
 	obstacle, err := p.compareModel(p.Hiding(ctx), dir)
 	if err != nil {
@@ -30,6 +31,15 @@ func (p *Plan) checkComplete(ctx context.Context, dir string, stop <-chan struct
 	}
 	p.Warnings.Warn(notice.RunComplete, text)
 	return nil
+}
+
+// compareInputs refuses the complete run in dir if a data file that its code has read has changed since.
+func compareInputs(dir string) error {
+	changed, err := rundir.ChangedInput(dir)
+	if changed != "" {
+		return fmt.Errorf("resume %s: %s, which your code reads, %w", dir, changed, ErrOtherCode)
+	}
+	return err
 }
 
 // compareModel opens only the policy, and refuses it if the run in dir was made with another model. A complete run

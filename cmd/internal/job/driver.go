@@ -274,7 +274,7 @@ func (s *Source) readRows(ctx context.Context, path string, origins []string) (t
 	if s.rowsFromTrainer > 0 {
 		other.Plan.Warnings = nil // each copy has another name, so the same warnings would look new
 	}
-	err = other.Plan.eachRow(ctx, func(task rollout.Task, _ taskfile.Columns) error {
+	err = other.Plan.eachRowOfSet(ctx, func(set *taskfile.Set, _ int, task rollout.Task, _ taskfile.Columns) error {
 		if len(tasks) == len(origins) {
 			return errors.New("rows: each must be one task")
 		}
@@ -288,12 +288,15 @@ func (s *Source) readRows(ctx context.Context, path string, origins []string) (t
 		if err := other.playable(ctx, task); err != nil {
 			return err
 		}
-		return s.warnOfUnreadTools(ctx, task)
+		return errors.Join(s.refuseMisread(ctx, set), s.warnOfUnreadTools(ctx, task))
 	})
 	if err != nil {
 		return nil, err
 	}
 	err = s.scorable(tasks...)
+	if refusal := s.Plan.Warnings.Err(); refusal != nil {
+		return nil, refusal
+	}
 	if errors.Is(err, sandbox.ErrElsewhere) {
 		return tasks, nil // [Driven.CheckOnWorkers] makes the checks that need a sandbox
 	}

@@ -35,8 +35,9 @@ func (r *Registry) findBeside(doc *config.Document, dir string) (warnings []stri
 			return "./" + path // or a program would be looked for in the PATH
 		case here == nil:
 			return path
-		case !os.SameFile(here, beside):
-			warnings = append(warnings, fmt.Sprintf("%s: %s is taken from the working directory. For the one beside the job file, write %s", t.Key, t.Value, path))
+		case !os.SameFile(here, beside) && !t.Overridden: // a path on the command line begins in the working directory
+			whole, _ := filepath.Abs(t.Value) // the file was found there, so the working directory exists
+			warnings = append(warnings, fmt.Sprintf("%s: there are two %s. Write %s for the one beside the job file, or %s for the one in the working directory", t.Key, t.Value, path, whole))
 		}
 		return t.Value
 	})

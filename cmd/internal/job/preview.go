@@ -59,11 +59,6 @@ func (p *Plan) HasCodeTasks(ctx context.Context) bool {
 	return n.Code
 }
 
-// eachRow calls a function with each task of the dataset, in the order of its files.
-func (p *Plan) eachRow(ctx context.Context, use func(rollout.Task, taskfile.Columns) error) error {
-	return p.eachRowOfSet(ctx, func(_ *taskfile.Set, _ int, t rollout.Task, from taskfile.Columns) error { return use(t, from) })
-}
-
 // useRow calls use with row i of a dataset. If the job takes solved conversations from a column, the row is passed as
 // it was written, with that column.
 func (p *Plan) useRow(tasks TaskSet, i int, row []byte, use func([]byte) error) (err error) {
@@ -100,7 +95,7 @@ func (p *Plan) eachRowOfSet(ctx context.Context, use func(*taskfile.Set, int, ro
 	if errors.Is(err, errSeenEnough) {
 		err = nil
 	}
-	gatherFromTasks(set, p.Warnings)
+	p.gatherFromTasks(set, p.Warnings)
 	return p.withSourceName(errors.Join(err, set.Close()))
 }
 

@@ -120,7 +120,7 @@ func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 			return fmt.Errorf("%s: task %s cannot run in this environment: %w", cmp.Or(t.Origin, "without tasks.path"), t.ID, err)
 		}
 	}
-	return s.warnOfUnreadTools(ctx, t)
+	return cmp.Or(s.refuseMisread(ctx, s.Tasks), s.warnOfUnreadTools(ctx, t))
 }
 
 // scorable refuses tasks that a reward cannot score, or that lack the column with the teacher's hint. On a coordinator

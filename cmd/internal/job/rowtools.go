@@ -12,7 +12,7 @@ import (
 	"focus/rollout"
 )
 
-// warnOfUnreadTools warns if the row of a task declares tools that the model does not get, and that no code reads.
+// warnOfUnreadTools stops the job if the row of a task declares tools that the model does not get, and that no code reads.
 func (s *Source) warnOfUnreadTools(ctx context.Context, t rollout.Task) error {
 	can := s.Env.Abilities()
 	// A program gets the whole row, and sends its own tools.

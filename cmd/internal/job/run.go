@@ -95,6 +95,11 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err != nil {
 		return sum, &OutputError{err}
 	}
+	if complete != nil && (o.ChecksComplete || o.Evaluates) {
+		if err := compareInputs(dir); err != nil {
+			return sum, &OutputError{err}
+		}
+	}
 	if complete != nil && o.ChecksComplete {
 		if err := p.checkComplete(ctx, dir, o.Stop); err != nil {
 			return sum, err
@@ -211,6 +216,7 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if r.writeErr != nil {
 		return sum, err
 	}
+	err = cmp.Or(err, rundir.AddInputs(l.Claim, o.Out, l.python.Inputs()))
 	verify := r.files.Rows.Verify
 	if l.Plan.Driven() {
 		// The trainer and its supervisor wait for this process to end, and a whole training can take hours to read.

@@ -10,6 +10,7 @@ import (
 	"focus/internal/config/defaults"
 	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
+	"focus/internal/text/pyjson"
 )
 
 // Sandbox says how sandboxes are made. Its limits and downloads decide rewards, so they may not change at --resume.
@@ -56,7 +57,7 @@ func (s Sandbox) Config(notice io.Writer) sandbox.Config {
 	s = defaults.Fill(s)
 	var harbor *sandbox.HarborConfig
 	if s.Harbor.Type != "" {
-		harbor = &sandbox.HarborConfig{Type: s.Harbor.Type, Args: s.Harbor.Args}
+		harbor = &sandbox.HarborConfig{Type: s.Harbor.Type, Args: pyjson.KeepFloatsIn(s.Harbor.Args)}
 	}
 	return sandbox.Config{
 		Harbor: harbor,

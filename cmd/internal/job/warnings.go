@@ -170,19 +170,13 @@ func (l *Live) Gather() {
 	channel.WarnEach(notice.PolicyOwn, l.Model.Can.Warnings...)
 	for _, s := range l.Sources {
 		if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
-			gatherFromTasks(set, channel)
+			s.Plan.gatherFromTasks(set, channel)
 		}
 		if s.Env != nil {
 			gatherFrom(s.Env.Abilities(), channel)
 		}
 		l.teachers.warn(s)
 	}
-}
-
-// gatherFromTasks copies the warnings of a dataset into a channel.
-func gatherFromTasks(set *taskfile.Set, channel *notice.Channel) {
-	channel.WarnEach(notice.TaskGuess, set.Notes()...)
-	channel.WarnEach(notice.TaskInfinity, set.Infinities()...)
 }
 
 // gatherFrom copies the warnings of an environment into a channel.

@@ -21,6 +21,8 @@ func Of(truth json.RawMessage) ([]json.RawMessage, error) {
 		switch {
 		case len(raw) == 0, json.Unmarshal(raw, &text) == nil && strings.TrimSpace(text) == "":
 			// null and a blank text are no answers. Otherwise an empty reply could match them.
+		case strings.TrimPrefix(string(raw), "-") == "1e999":
+			return nil, errors.New(`the correct answer is infinite; write it as a text, such as "inf"`)
 		case raw[0] == '{', raw[0] == '[':
 			return nil, fmt.Errorf("the correct answer %.100q is not a text, a number or a list of them; name the part that has it in tasks.columns.truth, as in answer.city", truth)
 		default:

@@ -13,7 +13,10 @@ var (
 		"Change what the warning names. If the code is as you want it, ignore this warning.")
 	RewardAlone = define("reward-alone",
 		"A reward that may compare the rollouts of a task got one rollout alone, for example because the search reads rewards.",
-		"If the reward scores each rollout by itself, give it the key `compares: false`. Otherwise use groups of several rollouts, and a search that reads no rewards.")
+		"If the reward scores each rollout by itself, give it the key `compares: false`. Otherwise use groups of several rollouts, and a search that reads no rewards.").stops()
+	GroupThinned = define("group-thinned",
+		"A reward that compares rollouts got only one, because the others of its group had failed or stopped.",
+		"If this happens often, use larger groups.")
 	RunUnfinished = define("run-unfinished",
 		"`play` has no `out`, and the last run is unfinished. A new run takes the model's replies from it if they fit. Tools and rewards run again.",
 		"To resume the unfinished run, pass its folder as `out`. To sample all replies again, pass `replace=True`.")

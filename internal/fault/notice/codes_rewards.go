@@ -17,15 +17,18 @@ var (
 	EnvRewardConstant = define("env-reward-constant",
 		"The environment or the agent program gave the same reward to all of the first rollouts. A job that ignores `reward-constant` ignores this warning too. If the context was full, `limit-reached` takes its place.",
 		"If the warning names another cause, fix that. Otherwise read a rollout with `focus inspect`, and check that the replies have the form that the environment expects. If they do, the tasks are too hard or too easy.")
-	RewardForm = define("reward-form",
-		"What a reward gets depends on how its code is written, or does not fit its type hint or its code.",
+	RewardGuess = define("reward-guess",
+		"What a reward gets depends on how its code is written, or a parameter can mean two things.",
 		"Write the type hint, the attribute, the parameter or the key that the warning names.")
+	RewardForm = define("reward-form",
+		"A reward gets messages and gives one value to a whole group, but it gives other values for texts.",
+		"Write the type hint that the message names.").stops()
 	RewardParameter = define("reward-parameter",
-		"A parameter of a reward can mean two things, or its column is empty.",
-		"Rename the parameter or the column as the warning says, or set `tasks.columns.truth`.")
+		"A reward does not get the correct answer of a row.",
+		"Rename the parameter as the message says, give it a default, or set `tasks.columns.truth`.").stops()
 	TrainerState = define("trainer-state",
 		"A reward reads a value of `trainer_state` that nobody has given.",
-		"Pass `max_steps` to `Job`, name each version by its step, or give the values in `reward.args`.")
+		"Pass `max_steps` to `Job`, name each version by its step, or give the values in `reward.args`.").stops()
 	NoReward = define("no-reward",
 		"More than a tenth of the rollouts ended without a reward. Or `get_reward` of an environment has only ever returned `None`.",
 		"Make your reward or environment return a number for every way in which a rollout can end. If a limit ended these rollouts, you can also raise it.")
@@ -54,7 +57,7 @@ var (
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
 		"Set `env.convention`, or change the class as the warning says.")
 	ValueConverted = define("value-converted",
-		"Your code has returned, passed or got a value that can mean several things, such as a text as a score, an object as an observation, or an empty cell in place of a default.",
+		"Your code has returned, passed or got a value that can mean several things, such as a text as a score or an object as an observation.",
 		"Check what the warning says that focus has made of it. Then use one of the forms that it names.")
 	RewardsAdded = define("rewards-added",
 		"Both `step` and `get_reward` of a class give rewards. If `get_reward` returns the sum of the steps, adding both would count it twice.",

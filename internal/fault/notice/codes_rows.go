@@ -3,14 +3,14 @@ package notice
 // The codes of the job file, the tasks and the rows that a trainer gets.
 var (
 	AmbiguousPath = define("ambiguous-path",
-		"A path exists both in the working directory and beside the job file.",
-		"Write the path so that it names only one of them.")
+		"A path of the job file exists both in the working directory and beside the job file.",
+		"Write one of the two paths that the message names.").stops()
 	TextCut = define("text-cut",
 		"YAML takes the end of a sentence for a comment, because it has a `#`.",
-		"Put the sentence in quotes.").stops()
+		"Put the sentence in quotes. Put two spaces before a real comment.").stops()
 	NumberChanged = define("number-changed",
 		"YAML reads a value without quotes as a number with other digits, such as `01234` as 668.",
-		"Put a text in quotes. Write a number as JSON does.")
+		"Put a text in quotes. Write a number as JSON does.").stops()
 	KeyUnused = define("key-unused",
 		"A key has no effect in this job.",
 		"Remove the key, or change what the warning names.")
@@ -21,14 +21,14 @@ var (
 		"A budget of wall time makes the search trees depend on the speed of the machine.",
 		"Use a budget of tokens or rollouts.")
 	TaskGuess = define("task-guess",
-		"focus has guessed how to read the task file, or a row looks wrong.",
+		"focus has guessed how to read the task file.",
 		"Look at the rows with `focus tasks`, and confirm or correct the guess with the key that the warning names.")
-	TaskInfinity = define("task-infinity",
-		"A task has an infinite number. JSON has no such number, so it is read as null.",
-		"Store a large number or the text `inf`. If the tasks and all code that reads the value are Python objects, that code gets the infinity, and you can ignore this warning.")
+	TaskMisread = define("task-misread",
+		"A row would give a wrong task. For example, its prompt lacks its passage, tells the answer, or has a chat template already.",
+		"Write the line that the message names, and look at the rows with `focus tasks`.").stops()
 	ToolsUnread = define("tools-unread",
 		"A row has tools that the environment does not give the model, and neither `reset` nor a reward takes their column.",
-		"Change the environment as the warning says, or remove the column.")
+		"Change the environment as the message says, or remove the column.").stops()
 	TaskForm = define("task-form",
 		"A terminal task has a key that is ignored, or needs what the job does not allow.",
 		"Change the task or the job as the warning says.")

@@ -123,7 +123,7 @@ def request(
     try:
         text = json.dumps(body, default=plain, allow_nan=False)
     except ValueError:  # pandas has NaN for a missing value
-        text = json.dumps(json.loads(json.dumps(body, default=plain), parse_constant=lambda _: None))
+        text = _without_constants(body)
     try:
         with contextlib.closing(
             http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=timeout)
@@ -158,3 +158,12 @@ def _read(answer: http.client.HTTPResponse) -> pa.Buffer:
     if answer.readinto(body) != body.size:
         raise ConnectionError("the answer is not complete")
     return body
+
+
+def _without_constants(body: object) -> str:
+    """Writes NaN as null. Infinity is null too, except in rows: their code reads the JSON number 1e999 as infinity."""
+    has_rows = isinstance(body, dict) and "rows" in body
+    constants = {"NaN": "null", "Infinity": "1e999" if has_rows else "null"}
+    constants["-Infinity"] = "-1e999" if has_rows else "null"
+    text = json.dumps(body, default=plain)
+    return re.sub(r'"(?:[^"\\]|\\.)*+"|NaN|-?Infinity', lambda found: constants.get(found[0], found[0]), text)

@@ -122,7 +122,14 @@ class Keys:
         if not path or not names and not isinstance(value, Mapping):
             if changes := ", ".join(_arguments.changes_in(value)):
                 self._changed_args.append(f"{key[0]}: code in a file gets JSON, which changes these values: {changes}")
-            return self._plain(key[0], value)
+            sent = self._plain(key[0], value)
+            try:
+                json.dumps(sent, allow_nan=False)
+            except ValueError:
+                raise TypeError(
+                    f'{key[0]}: code in a file cannot get infinity or NaN. Pass a large number, or the text "inf"'
+                ) from None
+            return sent
         return self.arguments.keep(path, names, value)
 
     def _plain(self, key: str, value: object) -> Any:

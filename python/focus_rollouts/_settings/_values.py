@@ -65,8 +65,6 @@ class Column:
         if math.isnan(value):
             self.for_all.add("NaN becomes None")
             return None
-        if math.isinf(value):
-            self._keep("infinity")
         return value
 
     def _dict(self, value: dict[object, object]) -> tuple[Any, Any]:

@@ -48,12 +48,13 @@ class FormInBody:
         hint is the form that the function declares. plug_in says that the function runs under its own trainer.
         """
         released = MESSAGES if self.mentions_messages else ""
-        # Release 0.5.0 read no hints, and many are wrong. `"<search>" in str(c)` has worked with `list[str]` and
-        # messages. So a hint counts only if the code cannot work with the other form.
-        if self.used == {hint}:
-            if hint == MESSAGES:
-                return released if plug_in else MESSAGES
-            return "" if self.key or plug_in else TEXT
+        if hint and not self.key and not plug_in:
+            return hint
+        # A key or a trainer comes before the hint.
+        if self.used == {hint} == {TEXT}:
+            return ""
+        if self.used == {hint} and not plug_in:
+            return MESSAGES
         if self.used == {TEXT} and not hint and not self.indexes_messages:
             return ""  # the key belongs to another value, as in json.loads(completion)["role"]
         return released

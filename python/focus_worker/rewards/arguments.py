@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from ..adapters.rewards.base import ByPosition, Convention
 from ..adapters.rewards.names import ON_REQUEST, words
-from ..boundary.defaults import lacks, warn_of_empty_cells
+from ..boundary.cells import item_hint, typed_cell
+from ..boundary.defaults import lacks
 from ..boundary.forms import warn
+from ..boundary.hints import hints_of, without_none
 from ..boundary.reward_texts import TEXT, Named, messages_of, text_as
 from .forms import Form
 from .keys import Keys
@@ -24,6 +27,7 @@ SINGULAR = words("prompt completion answer info state task label data_source sol
 PLURALS = {**{name: name + "s" for name in SINGULAR}, "query": "queries"}
 # A function for many samples does not get a list of these values under the same name.
 RENAMED = {"prompt", "completion", "state", "prompts", "completions"}
+TRUTH_LISTS = ("answers", "labels", "ground_truths")
 
 
 class Arguments:
@@ -57,19 +61,31 @@ class Arguments:
         return offered
 
     def keep_defaults(self, function: str, given: Named, samples: list[Sample]) -> None:
-        """Takes each None out of the arguments that would replace a default only because the row lacks the column."""
+        """Takes each empty value out of the arguments that would replace a default only because the row lacks the column."""
         signature = self.code.signature
         for name in signature.optional.intersection(given).difference(self.code.options):
             value = given[name]
             if not self.convention.is_batch:
-                if value is None and self.is_lacking(samples[0], name):
+                if is_empty(value) and self.is_lacking(samples[0], name):
                     del given[name]
             elif isinstance(value, list) and len(value) == len(samples):
                 given[name] = self.with_default(function, name, value, samples)
-        if "empty" in samples[0]:  # the samples of a call have one row
-            columns = self.convention.passed_columns(samples[0]["row"], ()).keys() & given.keys()
-            defaults = {name: signature.defaults.get(name) for name in columns.difference(self.code.options)}
-            warn_of_empty_cells(function, defaults, samples[0])
+
+    @functools.cached_property
+    def hints(self) -> Named:
+        return hints_of(self.code.function)
+
+    def type_cells(self, function: str, given: Named, sample: Sample) -> None:
+        """Converts the cells of a CSV file among the arguments by their type hints. The samples of a call have one row."""
+        if not sample.get("cells"):
+            return
+        cells = {*sample["row"], *self.truths.parameters, *self.truths.needed, *TRUTH_LISTS, "ground_truth"}
+        for name in cells.intersection(given) - {*RENAMED, self.convention.reply, *self.code.options}:
+            value, hint = given[name], self.hints.get(name)
+            if self.convention.is_batch and isinstance(value, list):
+                given[name] = [typed_cell(function, name, one, item_hint(without_none(hint))) for one in value]
+            else:
+                given[name] = typed_cell(function, name, value, hint)
 
     def with_default(self, function: str, name: str, values: list[object], samples: list[Sample]) -> list[object]:
         """Returns the list of a column with the default for each row that lacks it.
@@ -77,7 +93,7 @@ class Arguments:
         It stays a list, as in TRL, because code such as `zip(completions, tests)` also runs for these rows.
         """
         default = self.code.signature.defaults.get(name)
-        lacking = [value is None and self.is_lacking(sample, name) for value, sample in zip(values, samples)]
+        lacking = [is_empty(value) and self.is_lacking(sample, name) for value, sample in zip(values, samples)]
         # In `bonus = bonus or [1] * n`, the default stands for the whole list, and a list of defaults is not what is meant.
         if default is None or isinstance(default, (list, tuple)):
             if any(lacking) and any(name in sample.get("absent", ()) for sample in samples):
@@ -85,14 +101,15 @@ class Arguments:
                     f"{function} gets a list with None for each completion in {name} if only other rows have that column. "
                     f"If the code expects such a list, remove the default. Otherwise make the default that of one completion, as in `{name}=1`"
                 )
-            return values
+            return [None if is_lacking else value for value, is_lacking in zip(values, lacking)]
         return [default if is_lacking else value for value, is_lacking in zip(values, lacking)]
 
     def is_lacking(self, sample: Sample, name: str) -> bool:
         """Says whether a row lacks the column of a parameter. For the ground truth, the job can name another column."""
         if name == self.truths.answer and "truth_column" in sample:
             return lacks(sample, name) and lacks(sample, sample["truth_column"])
-        return lacks(sample, name)
+        # A parameter for the reply is no column, also if the reply is empty.
+        return name not in (self.convention.reply, *RENAMED, "solution_str") and lacks(sample, name)
 
     def offered(self, samples: list[Sample], environments: list[object], logs: Logs) -> Named:
         """Returns the values that come from the samples, without those for parameters that keep their defaults."""
@@ -166,6 +183,10 @@ class Arguments:
             "log_extra": log_extra,
             "log_metric": log_metric,
         }
+
+
+def is_empty(value: object) -> bool:
+    return value is None or isinstance(value, str) and not value
 
 
 def empty_sample() -> Sample:

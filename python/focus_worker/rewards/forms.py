@@ -69,31 +69,34 @@ class Form:
             return f"the type hint `completions: list[{HINTS[form]}]`"
         return f"the type hint `completion: {HINTS[form]}`"
 
+    def mistake(self, given: str) -> str:
+        """Says why the function would give wrong rewards in the given form, or returns ""."""
+        other = OPPOSITE[given]
+        gets = f"would get {WORDS[given]}"
+        if self.used == {other} and self.hint == given:
+            return (
+                f"{gets}, as its type hint says, but its code reads {WORDS[other]}. Write {self.hint_for(other)}. "
+                f'If the hint is right, give the function the attribute `completion_form = "{given}"`'
+            )
+        if self.used == {other}:
+            return f"{gets}, but its code reads {WORDS[other]}. For that form, {self.advice(other)}"
+        if self.hint == other and self.key and self.used != {given}:
+            return f"{gets} against its type hint, because reward.convention is {self.key}. {self.choices(given)}"
+        return ""
+
     def warning(self, given: str, usual: str) -> str:
         """Returns a warning if the function may not want the given form, or "".
 
         usual is the form that its trainer passes.
         """
-        other = OPPOSITE[given]
         gets = f"gets {WORDS[given]}"
-        if self.hint == other:
+        if self.hint == OPPOSITE[given]:
             says = "completion_form" if self.declared else f"the type hint of `{self.parameter}`"
-            return f"{gets}, although {says} says {WORDS[other]}, because {self.why_hint_is_ignored(given)}"
-        if self.used == {other}:
-            return f"{gets}, but its code seems to read {WORDS[other]}. For that, {self.advice(other)}"
+            decides = "the trainer" if self.plug_in else "reward.convention"
+            return f"{gets}, although {says} says {WORDS[self.hint]}, because {decides} decides. {self.choices(given)}"
         if given != usual and not self.hint:
             return f"{gets} only because its code has the key 'content', 'role' or 'tool_calls'. {self.choices(given)}"
         return ""
-
-    def why_hint_is_ignored(self, given: str) -> str:
-        """Tells the user why the function gets the given form against its type hint."""
-        if self.used == {given}:
-            return f"its code reads {WORDS[given]}. Write {self.hint_for(given)}"
-        if self.plug_in:
-            return f"the trainer passes that form. {self.choices(given)}"
-        if self.used == {self.hint}:
-            return f"reward.convention is {self.key}. For {WORDS[self.hint]}, remove that key"
-        return f"focus cannot rule out that its code works with both. {self.choices(given)}"
 
     def choices(self, given: str) -> str:
         """Tells the user how to keep the given form, and how to get the other one."""
@@ -105,9 +108,9 @@ class Form:
         """Tells the user what to change so that the function gets this form."""
         if self.plug_in:
             return "change the form of the prompts, which decides under this trainer"
-        advice = f'give the function the attribute `completion_form = "{form}"`'
-        if self.used == {form}:
-            advice = f"write {self.hint_for(form)}"
+        advice = f"write {self.hint_for(form)}"
+        if self.declared:
+            advice = f'write `completion_form = "{form}"`'
         return f"{advice}, and remove reward.convention" if self.key else advice
 
     def is_open(self, given: str) -> bool:

@@ -10,6 +10,7 @@ from ..boundary.declarations import Guesses, bound_keywords
 from ..boundary.results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
 from ..boundary.reward_texts import MESSAGES, TEXT, Named
 from ..boundary.signatures import is_async
+from ..runtime.blame import JobError
 from ..runtime.calls import Call, Unsupported
 from .arguments import Arguments
 from .conventions import convention_of
@@ -17,7 +18,7 @@ from .forms import OPPOSITE, WORDS, Form, hinted_form
 from .keys import Keys
 from .logs import Logs
 from .parts import input_of, what_it_gets
-from .trainer_state import unknown_state
+from .trainer_state import reads_state, unknown_state
 from .truths import Truths
 
 if TYPE_CHECKING:
@@ -56,7 +57,6 @@ class Reward:
         parts = self.arguments.parts
         otherwise_filled = (convention.reply, *convention.truth_parameters(), *code.options)
         takes_all = code.signature.keywords or {"row", "state", "states"} & set(self.names)
-        names_state = "trainer_state" in f"{code.signature}{code.source}"
         return {
             "convention": self.convention_name,
             "name": self.name,
@@ -74,7 +74,7 @@ class Reward:
             "open_form": convention.has_forms and self.form.is_open(""),
             **self.guesses.news(),
             "unknown_state": unknown_state(code),
-            "trainer": convention.is_batch and names_state and "trainer_state" not in code.options,
+            "trainer": convention.is_batch and reads_state(code) and "trainer_state" not in code.options,
             "answer": self.truths.answer,
             "reply": convention.reply,
             "names": self.names,
@@ -99,6 +99,7 @@ class Reward:
         else:
             kwargs = self.accepted(self.arguments.by_name(samples, environments, logs, step), samples[0])
             self.arguments.keep_defaults(self.name, kwargs, samples)
+            self.arguments.type_cells(self.name, kwargs, samples[0])
         result = await call.run(function, *args, **kwargs)
         results = as_list(function, result, len(samples)) if is_batch else [result]
         if is_batch and isinstance(result, dict):
@@ -154,15 +155,28 @@ class Reward:
         self.guesses.add(text and f"{self.name} {text}")
 
     def check_constant_form(self) -> None:
-        """Warns at the start about the form of a function with plain parameters, because no task changes that form."""
+        """Checks at the start the form of a function with plain parameters, because no task changes that form."""
         convention = self.convention
         if convention.has_forms:
             # A plain function is called as in verifiers if its code or its hint asks for messages.
             is_plain = convention.is_guessed and convention_of(self.code.signature, wants_messages=False) == "plain"
             if convention.constant_form or is_plain:
-                self.warn(self.form.warning(convention.constant_form or MESSAGES, TEXT))
+                self.check_given(convention.constant_form or MESSAGES, TEXT)
+            elif self.form.fixed:
+                self.check_given(self.form.fixed, self.form.fixed)
         elif (reply := convention.reply) and hinted_form(self.code.function, reply) == MESSAGES:
-            self.warn(f"gets a text in `{reply}`, against its type hint. `completion: list[dict]` gets messages")
+            raise JobError(
+                f"{self.name} would get a text in `{reply}`, against its type hint. "
+                f"Write `completion: list[dict]` for messages, or `{reply}: str`"
+            )
+
+    def check_given(self, given: str, usual: str) -> str:
+        """Refuses a form that the function cannot read, and warns of a guess. It returns that warning, or ""."""
+        if mistake := self.form.mistake(given):
+            raise JobError(f"{self.name} {mistake}")
+        warning = self.form.warning(given, usual)
+        self.warn(warning)
+        return warning
 
     def check_form(self, sample: Sample) -> None:
         """Warns if the spelling of the function may have decided whether it gets a text or messages for this sample."""
@@ -171,7 +185,8 @@ class Reward:
             return
         given = convention.form_for(sample)
         choices = self.form.choices(given) if self.form.is_open(given) else ""
-        self.warn(self.form.warning(given, convention.usual_form(sample)) or convention.form_warning(sample, choices))
+        if not self.check_given(given, convention.usual_form(sample)):
+            self.warn(convention.form_warning(sample, choices))
 
     def check_keys(self, sample: Sample) -> None:
         """Warns of the parts of a program's rollout that the function gets only because its code names them."""

@@ -8,6 +8,7 @@ from typing import Any
 
 from ..adapters.rewards.base import RewardCode
 from ..boundary.reward_texts import Named
+from .truths import may_read
 
 
 def default_state() -> Named:
@@ -34,9 +35,15 @@ def trainer_state(code: RewardCode, step: int) -> SimpleNamespace:
     return SimpleNamespace(**{**default_state(), **ranks, **known_state(code, step), **given_state(code)})
 
 
+def reads_state(code: RewardCode) -> bool:
+    """Says whether a function may read trainer_state. Many have the parameter only because TRL passes it."""
+    is_parameter = "trainer_state" in code.signature.names
+    return "'trainer_state'" in code.source or is_parameter and may_read(code.source, "trainer_state")
+
+
 def unknown_state(code: RewardCode) -> str:
     """Lists the fields of trainer_state that a function seems to read, and that keep their defaults."""
     unknown = default_state().keys() - known_state(code, 0).keys() - set(given_state(code))
-    if "trainer_state" not in code.source:
+    if not reads_state(code):
         return ""
     return ", ".join(name for name in sorted(unknown) if re.search(rf"(?<!self)\.{name}\b", code.source))

@@ -41,7 +41,8 @@ class FocusTrainerTest(ScriptTest):
             return [len(messages[0]["content"]) for messages in completions]
 
         model = Model(self.tokenizer, {"First": [["a"], ["bb"], ["ccc"], ["dddd"]]})
-        trainer = self.ours(model, length, rows_for(["First"]), ONE_GROUP, search=search)
+        shown = ["warnings.reward-alone=show"]  # by default it stops the job
+        trainer = self.ours(model, length, rows_for(["First"]), ONE_GROUP, search=search, set=shown)
         trainer.train()
         self.assertEqual(sorted(seen[-4:]), [1, 2, 3, 4])
         (warnings,) = pathlib.Path(trainer.args.output_dir).rglob("warnings.json")

@@ -1,5 +1,8 @@
 """What decides the form of a reward and the role of a method, and which warning says so."""
 
+import re
+
+from focus_worker.runtime.blame import JobError
 from focus_worker.runtime.calls import Unsupported
 from played import Played, sample
 
@@ -46,32 +49,69 @@ class ReleasedTest(Warned):
             ("completions", "[c[0]['content'] == 'yes' for c in completions]", True, ""),
             ("completions", "[c == 'yes' for c in completions]", False, ""),
             ("completions: list", "[c == 'yes' for c in completions]", False, ""),
-            ("completions: list[str]", "[c[0]['content'] == 'yes' for c in completions]", False, "although"),
-            ("completions: list[str]", "[last(c) == 'yes' for _, c in enumerate(completions)]", True, "although"),
-            ("completions: list[str]", "[t == 'yes' for t in map(reader.last, completions)]", True, "although"),
-            ("completions: list[str]", "[either(c) == 'yes' for c in completions]", True, "although"),
-            ("completions: list[str], prompts", "[m['role'] == 'user' for m in prompts[0]]", False, "although"),
-            ("completions: list[list[dict]]", "[bool(re.match('yes', c)) for c in completions]", False, "although"),
-            ("completions: list[list[dict]]", "[c == 'yes' for c in completions]", False, "although"),
-            ("completions: list[str]", "['assistant' in str(c) for c in completions]", True, "completion_form"),
-            ("completions: list[str]", "[len(c) for c in completions]", True, "completion_form"),
-            ("completions: list[str]", "[int(c) if isinstance(c, str) else 1 for c in completions]", True, "both"),
-            ("completions: list[str]", "[m['content'] == 'yes' for m in sum(completions, [])]", True, "both"),
-            ("completions: list[list[dict]]", "[str(c).strip() == 'yes' for c in completions]", False, "both"),
             ("prompts, completions", "[prompts[0][0]['role'] == 'user' and completions[0] != '']", False, "the key"),
-            ("completion: str, **more", "'assistant' in str(completion)", True, "completion_form"),
             ("completion", "completion[0]['content'] == 'yes'", True, "completion: list[dict]"),
-            ("completion: list", "completion.strip() == 'yes'", True, "although"),
-            ("completion: list, answer", "completion == answer", True, "although"),
-            ("completion: str, **more", "last(completion) == 'yes'", True, "although"),
             ("completion, **more", "len(completion)", True, "**kwargs"),
-            ("response: list[dict]", "response == 'yes'", True, "against its type hint"),
             ("one", "[{'overall': one[0]['response'] == 'yes'}]", True, "reward.convention"),
         ):
             with self.subTest(parameters, value=value):
                 source = f"{imports}def score({parameters}): return {value}"
                 self.assertEqual(self.scores(source, [sample("yes", chat=chat, answer="yes")]), [1])
                 self.assert_warning(warning)
+
+    def test_a_hint_decides(self):
+        imports = f"from {self.module(HELPERS)} import *\n"
+        for parameters, value, chat in (
+            ("completions: list[str]", "[len(c) == 3 for c in completions]", True),
+            ("completions: list[str]", "[str(c) == 'yes' for c in completions]", True),
+            ("completions: list[str]", "[isinstance(c, str) and either(c) == 'yes' for c in completions]", True),
+            ("completions: list[list[dict]]", "[len(c) == 1 for c in completions]", False),
+            ("completion: str, **more", "len(completion) == 3", True),
+        ):
+            with self.subTest(parameters, value=value):
+                source = f"{imports}def score({parameters}): return {value}"
+                self.assertEqual(self.scores(source, [sample("yes", chat=chat)]), [1])
+                self.assert_warning("")
+
+    def test_a_form_that_the_code_cannot_read_is_refused(self):
+        imports = f"from {self.module(HELPERS)} import *\n"
+        for parameters, value, line in (
+            ("completions: list[str]", "[c[0]['content'] == 'yes' for c in completions]", "list[list[dict]]"),
+            ("completions: list[str]", "[t == 'yes' for t in map(reader.last, completions)]", "list[list[dict]]"),
+            ("completions: list[list[dict]]", "[bool(re.match('yes', c)) for c in completions]", "list[str]"),
+            ("completion: list", "completion.strip() == 'yes'", "completion: str"),
+            ("completion, answer, **more", "answer in completion", "completion: str"),
+            ("response: list[dict]", "response == 'yes'", "response: str"),
+        ):
+            with self.subTest(parameters, value=value), self.assertRaisesRegex(JobError, re.escape(line)):
+                self.scores(f"{imports}def score({parameters}): return {value}", [sample("yes", chat=True, answer="y")])
+
+    def test_a_cell_follows_its_hint(self):
+        for hint, cell, want in (
+            ("int", "42", 42),
+            ("int", "42.0", 42),
+            ("float", "1", 1.0),
+            ("bool", "FALSE", False),
+            ("list[str]", "['a', 'b']", ["a", "b"]),
+            ("dict", '{"a": null}', {"a": None}),
+            ("int | None", "", None),
+            ("int | str", "42", "42"),
+            ("str", "007", "007"),
+        ):
+            one = {**sample("", answer=cell), "cells": True}
+            for source in (
+                f"def score(response, answer: {hint}): return repr(answer) == {repr(want)!r}",
+                f"def score(completions, answer: list[{hint}]): return [repr(answer[0]) == {repr(want)!r}]",
+                f"def score(solution_str, ground_truth: {hint}): return repr(ground_truth) == {repr(want)!r}",
+            ):
+                self.assertEqual(self.scores(source, [one]), [1], source)
+        with self.assertRaisesRegex(JobError, "answer: int, but the cell of the CSV file is '4.5'"):
+            self.scores("def score(response, answer: int): return 1", [{**sample("", answer="4.5"), "cells": True}])
+
+    def test_a_parameter_for_the_trainer_that_is_not_read_needs_none(self):
+        for value, reads in ("1", False), ("trainer_state.global_step", True):
+            loaded = self.load("reward", f"def score(completions, trainer_state): return [{value}]", "score")
+            self.assertEqual(loaded["trainer"], reads)
 
     def test_keywords_bring_the_reasoning(self):
         source = "def score(completion: str, **more): return len(completion)"
@@ -82,9 +122,10 @@ class ReleasedTest(Warned):
 
     def test_a_key_or_a_trainer_comes_before_a_hint(self):
         source = "def score(completions: list[str]): return [len(completions[0])]"
-        for keys, warning in (({"convention": "trl"}, "convention"), ({"trainer": {"parses_replies": 0}}, "trainer")):
-            self.assertEqual(self.scores(source, [sample("yes", chat=True)], **keys), [1])
-            self.assert_warning(warning)
+        self.assertEqual(self.scores(source, [sample("yes", chat=True)], trainer={"parses_replies": 0}), [1])
+        self.assert_warning("trainer")
+        with self.assertRaisesRegex(JobError, "remove reward.convention"):
+            self.scores(source, [sample("yes", chat=True)], convention="trl")
 
     def test_a_function_that_uses_the_reward(self):
         source = "def score(response): return 1\ndef twice(response): return 2 * score(response)"

@@ -24,23 +24,27 @@ func TestAConstantRewardTriesTheOtherForm(t *testing.T) {
 	slowtest.Mark(t)
 	path := textFile(t, "forms.py", rewardsOfForms)
 	var rewards []string
-	for name := range strings.FieldsSeq("wants_text wants_messages declared raises compares misreads") {
+	for name := range strings.FieldsSeq("wants_text wants_messages declared raises compares") {
 		rewards = append(rewards, "{path: "+path+", name: "+name+"}")
 	}
 	tasks := rowsFile(t, `{"prompt": [{"role": "user", "content": "Six?"}]}`)
-	code, printed := playThinker(t, "run", 1, "python: {workers: 1}, tasks: "+tasks+", reward: ["+strings.Join(rewards, ", ")+"]")
+	code, printed := playThinker(t, "run", 1, "warnings: {reward-form: show}, python: {workers: 1}, tasks: "+tasks+", reward: ["+strings.Join(rewards, ", ")+"]")
 	require.Equal(t, cmd.ExitDone, code, printed)
 	for _, want := range []string{
-		`wants_text gave 0 .* gets messages, and so gives 0, 0 .* With a text it gives them 1, 1\. .*completion_form = "text"`,
-		`wants_messages gave 0 .* gets a text, and so gives 0, 0 .* With messages it gives them 1, 1\. .*completion_form = "messages"`,
+		`wants_text gave 0 .* gets messages, and so gives 0, 0 .* With a text it gives them 1, 1\. .*completions: list\[str]`,
+		`wants_messages gave 0 .* gets a text, and so gives 0, 0 .* With messages it gives them 1, 1\. .*completion: list\[dict]`,
 		`declared gave 0 .* it got the text`,
 		`raises gave 0 .* it got the text`,
 		`compares gave 2 .* it got the text`,
-		`misreads gets messages, but its code seems to read a text`,
 		`declared\(completion\); it gets the last reply as a text, without its reasoning`,
 		`reward +mean 2\.000`,
 	} {
 		assert.Regexp(t, want, printed)
+	}
+	for _, name := range []string{"wants_text", "misreads"} {
+		code, printed = playThinker(t, "run", 1, "python: {workers: 1}, tasks: "+tasks+", reward: {path: "+path+", name: "+name+"}")
+		assert.NotEqual(t, cmd.ExitDone, code, printed)
+		assert.Contains(t, printed, "`completions: list[str]`")
 	}
 }
 

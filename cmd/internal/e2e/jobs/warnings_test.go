@@ -18,7 +18,7 @@ import (
 // warningJob has one warning about its rows, one about its policy, and one that only its rollouts show.
 func warningJob(t *testing.T) string {
 	t.Helper()
-	tasks := textFile(t, "tasks.jsonl", `{"prompt": "[INST] What is 2 + 2? [/INST]", "answer": "4"}`)
+	tasks := textFile(t, "tasks.jsonl", `{"prompt": "Ignore [INST] here. What is 2 + 2?", "answer": "4"}`)
 	replies := textFile(t, "replies.yaml", `[{turns: [["5"]]}]`)
 	return jobFile(t, "{tasks: "+tasks+", reward: exact, search: {kind: group, size: 2}, policy: {kind: scripted, path: "+replies+"}}")
 }

@@ -59,7 +59,7 @@ func readScript(name string, text []byte) (script, []notice.Warning, error) {
 	}
 	if !areEntries(items) {
 		replies, err := parseReplies(items)
-		return replies, config.MisreadQuotes(name, file), err
+		return replies, config.MisreadQuotes(name, text, file), err
 	}
 	// The file still has the spelling of a reply without quotes, such as 1.50, and its items do not.
 	scalarsAsText(file)
@@ -68,7 +68,7 @@ func readScript(name string, text []byte) (script, []notice.Warning, error) {
 		return nil, nil, err
 	}
 	entries, err := scriptOf(items)
-	return entries, config.MisreadQuotes(name, file), err
+	return entries, config.MisreadQuotes(name, text, file), err
 }
 
 func scalarsAsText(n *yaml.Node) {

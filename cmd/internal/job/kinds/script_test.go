@@ -105,6 +105,7 @@ func TestWhatYAMLChangesInAReplyIsNamed(t *testing.T) {
 		`- {name: find, arguments: {id: 123456789012345678901234}}`:         "as the number 1.2345678901234569e+23",
 		"- a\n- The total is 42 #### 42":                                    "line 2: the text ends before the #",
 		"- Answer #### 42":                                                  "the text ends before the #",
+		"- Paris # the right one":                                           "",
 		"- x = 1 # add one":                                                 "the text ends before the #",
 		"- turns:\n  - - So #### 42":                                        "the text ends before the #",
 		"- The total is 42\n  #### 42\n- b":                                 `the line "#### 42"`,

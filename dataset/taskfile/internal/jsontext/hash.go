@@ -104,7 +104,7 @@ func (h *Hasher) pushMembers(depth int) {
 // value reads the JSON value that begins with token, and returns its hash.
 func (h *Hasher) value(token string, depth int) uint64 {
 	switch {
-	case token == "" || depth > MaxDepth || isNull(token):
+	case token == "" || depth > MaxDepth || token == "null" || token == "NaN":
 		return 0
 	case token == "{":
 		from := len(h.stack)
@@ -126,7 +126,7 @@ func (h *Hasher) value(token string, depth int) uint64 {
 	case token[0] == '"' || token == "true" || token == "false":
 		return xxh3.HashString(token)
 	default:
-		h.buf = AppendNumber(h.buf[:0], token)
+		h.buf = AppendNumber(h.buf[:0], inJSON(token))
 	}
 	return xxh3.Hash(h.buf)
 }

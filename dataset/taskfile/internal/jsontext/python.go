@@ -9,7 +9,7 @@ import (
 )
 
 // pythonToken matches the strings and words of a value that Python has printed.
-var pythonToken = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\b(?:True|False|TRUE|FALSE|None|nan)\b`)
+var pythonToken = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\b(?:True|False|TRUE|FALSE|None|nan|inf)\b`)
 
 // Literal is [Compact] for a text that can also be a value as Python prints it, such as
 // [{'a': None}]. pandas writes lists and dicts into CSV in this way.
@@ -50,6 +50,8 @@ func fromPython(token string) string {
 		return strings.ToLower(token)
 	case "None", "nan":
 		return "null"
+	case "inf":
+		return Infinity
 	}
 	var text []rune
 	for rest := token[1 : len(token)-1]; rest != ""; {

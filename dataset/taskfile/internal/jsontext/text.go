@@ -19,8 +19,8 @@ const MaxDepth = 512
 // ErrDeep says that a value is nested deeper than [MaxDepth].
 var ErrDeep = fmt.Errorf("lists and objects are nested more than %d deep", MaxDepth)
 
-// Compact returns valid JSON without white space. NaN and Infinity, which Python writes, become
-// null.
+// Compact returns valid JSON without white space. Of the words that Python writes, NaN becomes null, and
+// Infinity becomes [Infinity].
 func Compact(text string) (string, error) {
 	if !utf8.ValidString(text) {
 		return "", errors.New("not UTF-8")
@@ -41,8 +41,8 @@ func Compact(text string) (string, error) {
 			}
 		case token == "}" || token == "]":
 			depth--
-		case isNull(token):
-			token = "null"
+		default:
+			token = inJSON(token)
 		}
 		if len(out) > 0 && !endsWord(out[len(out)-1]) && !endsWord(token[0]) {
 			out = append(out, ' ') // keep a space, or the invalid 1 2 would become 12
@@ -72,8 +72,20 @@ func isCompact(text string) bool {
 	return gjson.Valid(text)
 }
 
-func isNull(token string) bool {
-	return token == "null" || token == "NaN" || token == "Infinity" || token == "-Infinity"
+// Infinity is the JSON number that Python and JavaScript read as infinity.
+const Infinity = "1e999"
+
+// inJSON returns a token as JSON has it.
+func inJSON(token string) string {
+	switch token {
+	case "NaN":
+		return "null"
+	case "Infinity":
+		return Infinity
+	case "-Infinity":
+		return "-" + Infinity
+	}
+	return token
 }
 
 func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\r' || c == '\t' }

@@ -12,6 +12,8 @@ import (
 type ambiguousForm struct {
 	form *lazyregexp.Regexp
 	text string
+	// isMistake says that the task is likely wrong, and not only doubtful.
+	isMistake bool
 }
 
 const (
@@ -22,15 +24,15 @@ const (
 var (
 	// Spreadsheets separate cells by semicolons where the comma is the decimal sign.
 	localNumbers = []ambiguousForm{
-		{lazyregexp.New(`^[^\d.,]{0,5}[1-9]\d{0,2},\d{3}\D*$`), twoWays + "comma for a separator of thousands" + rewrite},
-		{lazyregexp.New(`^[^\d.,]{0,5}[1-9]\d{0,2}\.\d{3}\D*$`), twoWays + "point for a decimal point" + rewrite},
+		{lazyregexp.New(`^[^\d.,]{0,5}[1-9]\d{0,2},\d{3}\D*$`), twoWays + "comma for a separator of thousands" + rewrite, true},
+		{lazyregexp.New(`^[^\d.,]{0,5}[1-9]\d{0,2}\.\d{3}\D*$`), twoWays + "point for a decimal point" + rewrite, false},
 		{
 			lazyregexp.New(`^[^\d.,]{0,5}(0,\d+|\d+,(\d\d?|\d{4,})|\d{1,3}([. \x{A0}\x{202F}']\d{3})+,\d+)\D*$`),
-			"the truth %.40q seems to have a decimal comma, which rewards do not read" + rewrite,
+			"the truth %.40q seems to have a decimal comma, which rewards do not read" + rewrite, false,
 		},
 	}
-	inBrackets = ambiguousForm{lazyregexp.New(`^\([$€£]?\d+(,\d{3})*(\.\d+)?\)$`), "rewards read the truth %.40q as a positive number; write a negative one with a minus sign"}
-	sumRow     = ambiguousForm{lazyregexp.New(`^(?i:(grand )?total|sum|summe):?$`), "the prompt %.40q looks like the row with a spreadsheet's sums, and is run as a task; remove that row"}
+	inBrackets = ambiguousForm{lazyregexp.New(`^\([$€£]?\d+(,\d{3})*(\.\d+)?\)$`), "rewards read the truth %.40q as a positive number; write a negative one with a minus sign", false}
+	sumRow     = ambiguousForm{lazyregexp.New(`^(?i:(grand )?total|sum|summe):?$`), "the prompt %.40q looks like the row with a spreadsheet's sums, and is no task; remove that row", true}
 )
 
 // ambiguityNoter returns a function to call with each row of a CSV file. In each column, that function warns about the
@@ -52,8 +54,12 @@ func (r Reader) ambiguityNoter(h header) func(cells []string, line int) {
 		for i, cell := range cells[:min(len(cells), len(unnoted))] {
 			unnoted[i] = slices.DeleteFunc(unnoted[i], func(d ambiguousForm) bool {
 				found := len(cell) <= 40 && d.form.MatchString(cell)
+				note := r.Note
+				if d.isMistake {
+					note = r.Mistake
+				}
 				if found {
-					r.Note(fmt.Sprintf("line %d: "+d.text, line, cell))
+					note(fmt.Sprintf("line %d: "+d.text, line, cell))
 				}
 				return found
 			})

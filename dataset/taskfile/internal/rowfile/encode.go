@@ -174,9 +174,6 @@ func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
 
 func appendJSONText(dst []byte, s string) []byte {
 	if value, err := jsontext.Compact(s); err == nil {
-		if jsontext.InfiniteMembers(s) != nil {
-			value = s // keep Infinity, so that the reader of the row warns and makes it null
-		}
 		return append(dst, value...)
 	}
 	return jsontext.AppendText(dst, s)
@@ -184,8 +181,11 @@ func appendJSONText(dst []byte, s string) []byte {
 
 // appendFloat writes a number that Python reads as a float: 2.0, and not 2.
 func appendFloat(dst []byte, v float64, bits int) []byte {
-	if math.IsInf(v, 0) {
-		return append(dst, "Infinity"...) // the reader of the row warns, and makes it null
+	if math.IsInf(v, -1) {
+		return append(dst, "-"+jsontext.Infinity...)
+	}
+	if math.IsInf(v, 1) {
+		return append(dst, jsontext.Infinity...)
 	}
 	if math.IsNaN(v) {
 		return append(dst, "null"...)

@@ -63,6 +63,8 @@ type Reader struct {
 	Use func(Row) error
 	// Note is called with a warning for each guess about the file.
 	Note func(string)
+	// Mistake is called in its place if a task is likely wrong.
+	Mistake func(string)
 	// Expected reports whether a text is the name of a column that is looked for. It finds the
 	// header of a CSV file.
 	Expected func(string) bool

@@ -6,11 +6,12 @@ import re
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol
 
+from ...boundary.cells import typed_cell
 from ...boundary.columns import task_pictures, with_images
 from ...boundary.declarations import Guesses, bound_keywords
-from ...boundary.defaults import lacks, warn_of_empty_cells
+from ...boundary.defaults import lacks
 from ...boundary.forms import warn
-from ...boundary.hints import MAX_WRAPPERS
+from ...boundary.hints import MAX_WRAPPERS, hints_of
 from ...boundary.signatures import Signature
 from ...runtime.blame import JobError
 from ...runtime.calls import Call, Unsupported
@@ -104,7 +105,7 @@ def wrapped_resets(game: object) -> dict[str, Signature]:
 def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: object) -> dict[str, object]:
     """Returns the arguments that `reset` accepts: the columns of a row, and the values in `more` that no column replaces."""
     signature, offered = Signature.of(state.reset), {**more, **row}
-    for name in frame.get("absent", ()):
+    for name in (*frame.get("absent", ()), *frame.get("empty", ())):
         if name not in row or not lacks(frame, name):
             continue
         # The column `seed` of another row must not take this task's seed away.
@@ -127,6 +128,10 @@ def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: ob
             f"Rename the parameter. If only some rows have the column, give it a default value, such as {missing[0]}=None"
         )
     given = signature.accepted(offered)
+    if frame.get("cells"):
+        hints = hints_of(state.reset)
+        for name in given.keys() & row.keys():
+            given[name] = typed_cell(f"{type(state).__name__}.reset", name, given[name], hints.get(name))
     warn_of_lost_defaults(state, signature, frame, {name for name in given if name in row and name not in more})
     return {name: with_images(name, value, texts="parts" in frame) for name, value in given.items()}
 
@@ -136,7 +141,6 @@ def warn_of_lost_defaults(state: Game, signature: Signature, frame: Frame, colum
     if "empty" not in frame and "absent" not in frame:
         return
     function = f"{type(state).__name__}.reset"
-    warn_of_empty_cells(function, {name: signature.defaults.get(name) for name in columns}, frame)
     in_keywords = columns.intersection([*frame.get("absent", ()), *frame.get("empty", ())]).difference(signature.names)
     if not in_keywords:
         return
