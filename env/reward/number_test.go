@@ -176,6 +176,11 @@ func TestNumber(t *testing.T) {
 		{"The answer is 3 more than 39, so 42.", 42, true, "42"},
 		{"The answer is 6 times 7, or 42.", 42, true, "42"},
 		{"#### 2 Add 40 and the rest\nIt is 42.", 42, true, "42"},
+		{"It costs $3 million.", 3000000, true, "$3 million"},
+		{"\\boxed{3\\text{ million}}", 3, false, "3 million"},
+		{"The answer is 2.5 Billion people", 2500000000, true, "2.5 Billion"},
+		{"#### 4 hundred thousand", 400000, true, "4 hundred thousand"},
+		{"#### 3 millionaires", 3, true, "3"},
 		// Algebra is no number, but a unit is no algebra.
 		{"\\boxed{x - y = 6}", 6, false, "none"},
 		{"\\boxed{6y^7}", 6, false, "none"},

@@ -15,6 +15,7 @@ class AnswerLine(TypedDict):
     ran: NotRequired[float]
     blocked: NotRequired[float]
     converted: NotRequired[Mapping[str, str] | None]
+    inputs: NotRequired[Sequence[str] | None]
 
 # env/python.message, which Go reads.
 class AnswerMessage(TypedDict):
@@ -275,6 +276,7 @@ class Sample(TypedDict):
     row: dict[str, Any]
     absent: NotRequired[list[str]]
     empty: NotRequired[list[str]]
+    cells: NotRequired[bool]
     truth: Any
     seed: int
 
@@ -323,6 +325,7 @@ class SentFrame(TypedDict):
     args: NotRequired[dict[str, Any]]
     versions: NotRequired[dict[str, str]]
     owner: NotRequired[Owner]
+    inputs: NotRequired[bool]
     watch: NotRequired[bool]
     trainer: NotRequired[dict[str, Any]]
     samples: NotRequired[list[Sample]]
@@ -346,6 +349,7 @@ class SentFrame(TypedDict):
     call: NotRequired[StepCall]
     absent: NotRequired[list[str]]
     empty: NotRequired[list[str]]
+    cells: NotRequired[bool]
     parts: NotRequired[dict[str, list[ContentPart]]]
     files: NotRequired[dict[str, str]]
 
