@@ -63,6 +63,9 @@ func (r *row) checkMedia(messages []rollout.Message) error {
 // beforeFirstTurn matches what a chat template writes before its first turn, such as <s> or <|begin_of_text|>.
 var beforeFirstTurn = lazyregexp.New(`^\s*(?:(?:<[^<>]*>|\[gMASK\])\s*){0,2}$`)
 
+// startOfReply matches what follows the first mark of a prompt that ends where the reply begins.
+var startOfReply = lazyregexp.New(`(?:^|[>\]])(?:assistant|model)?(?:<[^<>]*>)?\s*(?:<think>\s*)?$`)
+
 // noteChatTemplate reports a prompt to which a chat template was applied before it was stored.
 func (r *row) noteChatTemplate(messages []rollout.Message) {
 	for _, m := range messages {
@@ -72,10 +75,10 @@ func (r *row) noteChatTemplate(messages []rollout.Message) {
 				continue
 			}
 			// A template begins the text with a mark, or ends it with the start of a reply. A question can quote one.
-			endsWithMark := len(strings.Fields(after[max(0, strings.LastIndex(after, mark)):])) <= 1 && !strings.ContainsAny(after[max(0, len(after)-2):], ".?")
-			if beforeFirstTurn.MatchString(before) || endsWithMark {
-				r.misread(fmt.Sprintf("the prompt has control tokens such as %s, so it has a chat template already, and would get a second one; "+
-					"store the plain question or the messages, and name that column in tasks.columns.prompt", mark))
+			if beforeFirstTurn.MatchString(before) || startOfReply.MatchString(after) {
+				text := fmt.Sprintf("the prompt has control tokens such as %s, so it has a chat template already; "+
+					"store the plain question or the messages, and name that column in tasks.columns.prompt", mark)
+				r.notes.addMistake(r.origin, Mistake{Kind: text, HasTemplate: true})
 				return
 			}
 			r.note(fmt.Sprintf("the prompt has the text of control tokens, such as %s; if that is a chat template, name a column with the plain question in tasks.columns.prompt", mark))

@@ -139,7 +139,7 @@ func (l *loader) read(ctx context.Context, f *file) error {
 	before := l.rowsRead
 	err := rowfile.Reader{
 		Note:           l.set.notes.about(f.path),
-		Mistake:        func(text string) { l.set.notes.addMistake(f.path, text, nil) },
+		Mistake:        func(text string) { l.set.notes.addMistake(f.path, Mistake{Kind: text}) },
 		Expected:       among(c.expected()),
 		IsJSON:         among(c.JSONColumns),
 		IsPrompt:       among(heads(c.promptColumns())),

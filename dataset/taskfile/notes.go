@@ -13,6 +13,8 @@ type Mistake struct {
 	Text, Kind string
 	// Unseen has the columns that the prompt lacks, if that is the mistake. It is none if an environment shows them.
 	Unseen []string
+	// HasTemplate says that the prompt has a chat template already. That is no mistake if the policy adds none.
+	HasTemplate bool
 }
 
 // Mistakes returns those of the [Set.Notes] that make a task wrong. New ones are added at the end.
@@ -41,13 +43,14 @@ type notes struct {
 // add records a warning, with the first place where it applies.
 func (n *notes) add(place, text string) { n.channel.WarnAbout(notice.TaskGuess, text, place+": "+text) }
 
-// addMistake is [notes.add] for a [Mistake].
-func (n *notes) addMistake(place, text string, unseen []string) {
+// addMistake is [notes.add] for a [Mistake], and sets its Text.
+func (n *notes) addMistake(place string, m Mistake) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.mistakes) < maxMistakes && !slices.ContainsFunc(n.mistakes, func(m Mistake) bool { return m.Kind == text }) {
-		n.mistakes = append(n.mistakes, Mistake{Text: place + ": " + text, Kind: text, Unseen: unseen})
-		n.add(place, text)
+	if len(n.mistakes) < maxMistakes && !slices.ContainsFunc(n.mistakes, func(old Mistake) bool { return old.Kind == m.Kind }) {
+		m.Text = place + ": " + m.Kind
+		n.mistakes = append(n.mistakes, m)
+		n.add(place, m.Kind)
 	}
 }
 

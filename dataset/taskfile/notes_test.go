@@ -18,6 +18,7 @@ func TestOnlyAWrongTaskIsAMistake(t *testing.T) {
 		{"the solution of MBPP", `{"prompt": "Write f.", "code": "def g(): pass"}`, Config{}, false},
 		{"the code of CRUXEval", `{"input": "21", "code": "def f(x): pass"}`, Config{}, true},
 		{"the number of a table", `{"question": "q", "table": 4}`, Config{}, false},
+		{"the text of Alpaca", `{"instruction": "Add 1.", "input": "2", "output": "3", "text": "Task: Add 1. Input: 2 Response: 3"}`, Config{}, false},
 		{"the truth", sum, withPrompt("{question} Answer: {answer}"), true},
 		{"a target to reach", sum, withPrompt("Reach {target}"), false},
 		{"a target as the answer", sum, withPrompt("The answer is {target}"), true},

@@ -65,7 +65,9 @@ func (r *row) bad(reason, fix string) error { return &RowError{r.origin, reason,
 func (r *row) note(text string) { r.notes.add(r.origin, text) }
 
 // misread records that the row gives a wrong task. unseen is that of [Mistake].
-func (r *row) misread(text string, unseen ...string) { r.notes.addMistake(r.origin, text, unseen) }
+func (r *row) misread(text string, unseen ...string) {
+	r.notes.addMistake(r.origin, Mistake{Kind: text, Unseen: unseen})
+}
 
 // read reads a row of a file.
 func (r *row) read(from rowfile.Row, f file) (err error) {

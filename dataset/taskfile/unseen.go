@@ -61,10 +61,18 @@ func isLacking(m member, messages []rollout.Message, from Columns) bool {
 		return true
 	case name == "code":
 		return sameName(from.Prompt, "input") // CRUXEval asks what the code returns. In MBPP it is the solution.
+	case name == "text" && repeatsQuestion(m.value.Str, messages):
+		return false // Alpaca has the question and its answer once more, as one text for supervised training
 	case strings.HasPrefix(name, "fact"):
 		return false // OpenBookQA and StrategyQA explain their answers with facts
 	}
 	return hasText(m.value) && !showsMostWords(messages, m.value)
+}
+
+// repeatsQuestion reports whether a text has the first line of the last message.
+func repeatsQuestion(text string, messages []rollout.Message) bool {
+	line, _, _ := strings.Cut(strings.TrimSpace(messages[len(messages)-1].Content), "\n")
+	return strings.Contains(line, " ") && strings.Contains(text, line)
 }
 
 var word = lazyregexp.New(`[\pL\pN]+`)

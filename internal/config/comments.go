@@ -38,10 +38,11 @@ func (f *misreadFinder) isApart(comment string) bool {
 // cutsSentence reports whether a comment continues the text before it.
 func cutsSentence(text, comment string) bool {
 	switch {
-	case dangling.MatchString(text), strings.HasPrefix(comment, "####"):
+	case dangling.MatchString(text):
 		return true
 	case !strings.Contains(text, " "):
-		return false // a name or a path
+		// One word is a name or a path, except as in "Answer #### 42".
+		return strings.HasPrefix(comment, "####") && text != strings.ToLower(text)
 	}
 	return marker.MatchString(comment) || !strings.HasPrefix(comment, "# ") && !endOfSentence.MatchString(text)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -53,14 +54,20 @@ func (f *misreadFinder) walk(n *yaml.Node) {
 	if isUnquoted(n) && likelyID.MatchString(n.Value) {
 		f.number(n)
 	}
-	for i, inner := range n.Content {
-		isValue := n.Kind == yaml.MappingNode && i%2 == 1
-		if isValue && f.isSwallowed(n.Content[i-1], inner) {
-			f.cut(inner)
+	if n.Kind != yaml.MappingNode {
+		for _, inner := range n.Content {
+			f.walk(inner)
+		}
+		return
+	}
+	for pair := range slices.Chunk(n.Content, 2) {
+		key, value := pair[0], pair[1]
+		if f.isSwallowed(key, value) {
+			f.cut(key)
 		}
 		// A Python object gets the script's own values, and not what YAML makes of them.
-		if !isValue || n.Content[i-1].Value != argsKey || !namesObject(n) {
-			f.walk(inner)
+		if key.Value != argsKey || !namesObject(n) {
+			f.walk(value)
 		}
 	}
 }

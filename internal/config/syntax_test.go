@@ -46,6 +46,7 @@ func TestATextThatACommentCutsGetsAWarning(t *testing.T) {
 		{"only a marker", "####", 1},
 		{"a phone number", "+4930123456", 1},
 		{"a negative number with a zero", "-010", 1},
+		{"a heading after a name", "brief #### the style", 0},
 		{"one word", "brief #or not", 0},
 		{"a leading zero", "01234", 1},
 		{"a leading zero in quotes", "'01234'", 0},

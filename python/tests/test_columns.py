@@ -29,6 +29,7 @@ class Shop:
     def reset(self, bonus=5, **row): self.bonus = bonus
     def step(self, reply): return "", -1 if self.bonus in (None, "") else float(self.bonus), True
 """
+READING = {"id": "a", "question": "How many cats?", "context": "Bo has seven."}
 TOOLS = [{"type": "function", "function": {"name": "refund", "parameters": {"type": "object", "properties": {}}}}]
 
 
@@ -259,26 +260,28 @@ class RowTools(Columns):
 
 
 class WrongPrompts(Columns):
-    READING = {"id": "a", "question": "How many cats?", "context": "Bo has seven."}  # noqa: RUF012
-
     def test_a_column_must_reach_the_model_in_some_way(self):
         for keys in {"reward": lambda response: 1}, {"env": game(lambda self, **row: 1)}:
             with self.assertRaisesRegex(JobError, "does not see context.*task-misread"):
-                self.played([self.READING], **keys)
-        self.assertEqual(self.played([self.READING], env=game(lambda self, context: 1))[0], {"a": 1})
-        confirmed = {"path": [self.READING], "columns": {"prompt": "question"}}
+                self.played([READING], **keys)
+        self.assertEqual(self.played([READING], env=game(lambda self, context: 1))[0], {"a": 1})
+        confirmed = {"path": [READING], "columns": {"prompt": "question"}}
         self.assertEqual(self.played(confirmed, reward=lambda response: 1), ({"a": 1}, []))
+
+    def test_a_second_chat_template_is_refused(self):
+        with self.assertRaisesRegex(JobError, "would add a second template"):
+            self.played([{"prompt": "<|im_start|>user\nGo"}], reward=lambda response: 1, policy="tinylm")
 
     def test_later_rows_are_refused_too(self):
         job = self.scripted("x", reward=lambda response: 1)
         job.play([{"prompt": "a"}])
         with self.assertRaisesRegex(JobError, "task-misread"):
-            job.play([self.READING])
+            job.play([READING])
 
 
 class Values(Columns):
     def test_a_file_gets_floats_and_infinity(self):
-        code = "def score(response, limit, price): return repr((limit, price)) == \"(-inf, 1.0)\""
+        code = 'def score(response, limit, price): return repr((limit, price)) == "(-inf, 1.0)"'
         pathlib.Path("r.py").write_text(code)
         reward = {"path": "r.py", "args": {"price": 1.0}}
         rows = [{"id": "a", "prompt": "Go", "limit": -math.inf}]

@@ -147,6 +147,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		if err := s.openTemplate(l.Model.taskModel()); err != nil {
 			return nil, s.Plan.withSourceName(err)
 		}
+		if err := s.refuseMisread(ctx, s.Tasks); err != nil {
+			return nil, s.Plan.withSourceName(err)
+		}
 		if s.Tasks.Len() == 0 {
 			continue // the player is built when a trainer has passed the first rows
 		}

@@ -54,5 +54,5 @@ func TestPathsBesideTheJobFile(t *testing.T) {
 	got, warnings := read("{env: both.py, policy: {tokenizer: &name qwen, model: *name}}", "jobs")
 	require.JSONEq(t, `{"env": "both.py", "policy": {"tokenizer": "jobs/qwen", "model": "qwen"}}`, got)
 	require.Len(t, warnings, 1)
-	require.Contains(t, warnings[0], "write jobs/both.py")
+	require.Contains(t, warnings[0], "Write jobs/both.py")
 }

@@ -95,7 +95,7 @@ func (p *Plan) eachRowOfSet(ctx context.Context, use func(*taskfile.Set, int, ro
 	if errors.Is(err, errSeenEnough) {
 		err = nil
 	}
-	p.gatherFromTasks(set, p.Warnings)
+	p.Warnings.WarnEach(notice.TaskGuess, p.gatherFromTasks(set, p.Warnings)...)
 	return p.withSourceName(errors.Join(err, set.Close()))
 }
 

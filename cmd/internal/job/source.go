@@ -42,8 +42,8 @@ type Source struct {
 	checks throttle.Lane
 	// toolsChecked says that [Source.warnOfUnreadTools] has decided.
 	toolsChecked atomic.Bool
-	// unseenChecked has the kinds of mistakes that [Source.refuseMisread] has decided.
-	unseenChecked sync.Map
+	// decidedMistakes has the kinds of mistakes that [Source.refuseMisread] has decided.
+	decidedMistakes sync.Map
 	// firstUnchecked says that a worker must complete the check of the first rows.
 	firstUnchecked bool
 	// needs is what the environment asks of the job before it is probed. What the rewards ask is added when they are

@@ -61,7 +61,7 @@ func playMarked(t *testing.T, method string, script scripted.Script, keys ...str
 	dir = newDir(t)
 	args := []string{"run", filepath.Join(methodGallery, method+".yaml"), "--json", "--quiet", "--out", dir}
 	common := []string{
-		"policy={kind: marked}", "tasks={path: " + tasks + "}", "tasks.count=1", "env={kind: python, path: " + textFile(t, "env.py", markedEnv) + "}",
+		"policy={kind: marked}", "tasks={path: " + tasks + ", columns: {prompt: prompt}}", "tasks.count=1", "env={kind: python, path: " + textFile(t, "env.py", markedEnv) + "}",
 		"reward=exact", "search.size=1", "python.workers=1",
 	}
 	for _, key := range append(common, keys...) {

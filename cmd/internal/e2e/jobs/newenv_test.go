@@ -27,8 +27,9 @@ func TestNewEnvironmentPlaysAtOnce(t *testing.T) {
 	require.DirExists(t, "runs/sums")
 
 	require.NoError(t, os.WriteFile("tasks.jsonl", []byte(`{"prompt": "1 + 2", "answer": 3}`), 0o600))
-	_, _, errs = focus(t, "run", "sums/job.yaml", "--out", "hidden", "--set", "agent.max_tokens=1", "--set", "python.workers=1")
-	require.Contains(t, errs, "For the one beside the job file, write sums/tasks.jsonl")
+	code, _, errs = focus(t, "run", "sums/job.yaml", "--out", "hidden", "--set", "python.workers=1")
+	require.Equal(t, cmd.ExitRefused, code, errs)
+	require.Contains(t, errs, "Write sums/tasks.jsonl for the one beside the job file")
 }
 
 func TestNewEnvironmentKeepsFiles(t *testing.T) {
