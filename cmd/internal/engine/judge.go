@@ -97,11 +97,12 @@ func (j *rewardScorer) tree(ctx context.Context, t *search.Tree) {
 // score sets the rewards of the given rollouts of one task, and skips the rollouts that have not ended. The rewards see
 // them in the given order. If ctx ends before all rewards are there, the rollouts are cancelled.
 func (j *rewardScorer) score(ctx context.Context, why scoringReason, states ...*rollout.State) {
+	states = slices.DeleteFunc(states, func(s *rollout.State) bool { return !s.Done() })
 	played := len(states)
 	states = slices.DeleteFunc(states, func(s *rollout.State) bool {
 		// A rollout whose environment broke is not scored, because a reward would judge the bug and not the model.
 		// A stopped rollout has its parts from [expansionRun.stopped].
-		return !s.Done() || !s.Reason().Scored() || s.BrokenEnd() != nil || s.Stop == rollout.StopLot
+		return !s.Reason().Scored() || s.BrokenEnd() != nil || s.Stop == rollout.StopLot
 	})
 	if len(states) == 0 || len(j.rewards) == 0 {
 		return
