@@ -24,7 +24,7 @@ import (
 // MayChange reports whether a key may have another value when the run is resumed. The dataset may
 // have moved too, because the hash of its tasks says whether they are the same.
 func (p *Plan) MayChange(key string) bool {
-	if p.AnyCredit && key == "credit" {
+	if p.AnyCredit && strings.HasPrefix(key, "credit") {
 		return true // an evaluation chooses its own estimator, and another release may have chosen another one
 	}
 	return p.Mode.mayChangeOnResume(key) || config.Free(p.Config, key, p.registry.sections())

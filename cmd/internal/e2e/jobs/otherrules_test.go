@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -67,6 +68,20 @@ func TestAnEvaluationWithOtherRulesIsReused(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, progress.Replies.Asked)
 	require.True(t, rundir.IsComplete(filepath.Join(dir+"-2", "2")))
+}
+
+func TestACompleteEvaluationOfTheLastReleaseKeepsItsResult(t *testing.T) {
+	dir := newDir(t)
+	args := []string{jobFile(t, shortJob), "--count=2", "--rollouts=1", "--out", dir}
+	want, _, _ := evaluated(t, args...)
+	about, err := rundir.Read(dir)
+	require.NoError(t, err)
+	about.Rules = rundir.Rules - 1
+	require.Contains(t, string(about.Config), "rloo")
+	about.Config = bytes.ReplaceAll(about.Config, []byte("rloo"), []byte("grpo"))
+	require.NoError(t, about.Write(nil, dir))
+	got, _, _ := evaluated(t, append(args, "--resume")...)
+	require.Equal(t, want.Results[0].Tasks, got.Results[0].Tasks)
 }
 
 func TestReuseCutsAndContinuesReplies(t *testing.T) {
