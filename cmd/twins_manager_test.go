@@ -175,6 +175,7 @@ func TestAThinkingBudgetInGoGivesTheRowsOfItsTwin(t *testing.T) {
 	keys := `
 tasks: {count: 4}
 env: countdown
+warnings: {env-reward-unused: ignore}
 policy: tinylm
 reward: ` + pythonFile(t, "def reward(episode):\n    return sum(episode.answer.encode()) % 64") + `
 context: [{kind: segments, tokens: 4, stop: [")"]}, {MANAGER}]

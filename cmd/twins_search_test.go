@@ -27,6 +27,7 @@ import (
 // searchKeys is a job without its search. The embedded model fails in some of these tasks.
 const searchKeys = `
 env: calculator
+warnings: {env-reward-unused: ignore}
 policy: tinylm
 tasks: {count: 3, offset: 2}
 agent: {max_steps: 10, max_tokens: 96}

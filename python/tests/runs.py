@@ -42,12 +42,13 @@ def tree():
 
 SHORT = "agent.max_tokens=9"
 SOFT = "credit={kind: grpo, overlong: soft, soft_overlong: {max: 16, buffer: 12}}"
+REPLACES = "warnings.env-reward-unused=ignore"
 FLAKY = f"reward={{path: {pathlib.Path(__file__).with_name('flaky_reward.py')}, on_error: skip}}"
 
 
 def flaky(*settings):
     """A run with groups of 8, in which some rollouts have no reward."""
-    return play("train/job", "tasks.count=8", "env.min_numbers=3", "env.max_numbers=3", FLAKY, *settings)
+    return play("train/job", "tasks.count=8", "env.min_numbers=3", "env.max_numbers=3", FLAKY, REPLACES, *settings)
 
 
 def cut():
@@ -58,7 +59,9 @@ def cut():
 def flaky_folds():
     """A run with groups of 8, folds that cost a penalty, and rollouts without a reward."""
     folds = "context={kind: summarize, trigger: state_counter, max_interactions: 2, max_reply_tokens: 32, structured_summary: true}"
-    return play("notes", "env.limits.round_calls=2", "search={kind: group, size: 8}", "credit=grpo", folds, FLAKY)
+    return play(
+        "notes", "env.limits.round_calls=2", "search={kind: group, size: 8}", "credit=grpo", folds, FLAKY, REPLACES
+    )
 
 
 def proposal(job="train/job"):

@@ -221,7 +221,7 @@ class Types(Columns):
 
 class RowTools(Columns):
     def test_tools_that_nothing_reads_are_refused(self):
-        ignores = game(lambda self, **row: 1)
+        ignores = game(lambda self, **row: 0)
 
         class Own:
             def reset(self):

@@ -262,6 +262,7 @@ assert Same is Episode"""
             ROW | {"id": bug, "bug": bug, "mistakes": 7} for bug in ("none", "reset", "step", "get_reward", "reward")
         ]
         keys = {"search": {"size": 1}, "agent": {"max_steps": 1, "max_tokens": 8, "final_answer": False}}
+        keys["warnings"] = {"env-reward-unused": "ignore"}
         run = play(JOB, tasks=tasks, run={"concurrency": 1, "give_up_after": -1}, env=Desk, reward=score, **keys)
         frame = run.to_pandas(by="rollout").fillna({"error": "", "error_detail": ""}).set_index("task_id")
         self.assertEqual(frame.index[-1], "reset")

@@ -132,6 +132,7 @@ class LimitsTest(unittest.TestCase):
     def rollout(self, keys: dict[str, Any]) -> list[Row]:
         job: dict[str, Any] = {"env": "notes", "tasks": {"count": 1, "offset": 2}, "policy": "local"}
         job |= {"search": {"size": 1}, "sampling": {"temperature": 0}, "reward": constant}
+        job["warnings"] = {"env-reward-unused": "ignore"}
         out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "run")
         with warnings.catch_warnings(action="ignore"):
             return list(play(job, set=keys, out=out, quiet=True).rows())

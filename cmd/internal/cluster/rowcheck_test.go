@@ -67,7 +67,7 @@ func TestAWorkerChecksRowsForItsOwner(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			text := fmt.Appendf(nil, "{tasks: {count: 3, skip_bad_rows: %t}, env: calculator, reward: boxed, policy: model, search: group, run: {concurrency: 1}}", c.skip)
+			text := fmt.Appendf(nil, "{tasks: {count: 3, skip_bad_rows: %t}, env: calculator, warnings: {env-reward-unused: ignore}, reward: boxed, policy: model, search: group, run: {concurrency: 1}}", c.skip)
 			parse := func() *job.Plan { return must(job.Parse(boxed(c.check), "job.yaml", text, nil)) }
 			want, errAlone := parse().Run(t.Context(), job.Options{Out: t.TempDir()})
 			o, run := startOwner(t, Config{Listen: "127.0.0.1:0"}, parse(), job.Options{})
@@ -90,7 +90,7 @@ func TestAShortHostCostsNoRowInItsCheck(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
 	// The bad row 0 leaves the others to be checked when their turn comes.
-	const text = "{tasks: {count: 3, skip_bad_rows: true}, env: calculator, reward: boxed, policy: model, search: group, run: {concurrency: 1}}"
+	const text = "{tasks: {count: 3, skip_bad_rows: true}, env: calculator, warnings: {env-reward-unused: ignore}, reward: boxed, policy: model, search: group, run: {concurrency: 1}}"
 	for _, c := range []struct {
 		name         string
 		worker, fits bool

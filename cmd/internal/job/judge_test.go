@@ -273,7 +273,7 @@ func TestRewardReplacesStepRewards(t *testing.T) {
 	}
 	r := withReward(answering, zero)
 	config.Register(&r.Envs, "stepping", "", func(Deps, none) (env.Env, error) { return e, nil })
-	sum, dir, err := run(t, opened(t, r, questions(t, "tested"), "env=stepping"))
+	sum, dir, err := run(t, opened(t, r, questions(t, "tested"), "env=stepping", "warnings.env-reward-unused=ignore"))
 	require.NoError(t, err)
 	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
 	for _, s := range samplesOf(t, dir) {

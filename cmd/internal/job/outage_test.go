@@ -68,7 +68,7 @@ func withOutage(part string, v blame.Verdict, lasts time.Duration) *Registry {
 
 func TestAnOutageChangesNoRow(t *testing.T) {
 	slowtest.Mark(t)
-	set := []string{"reward={kind: tested, on_error: zero}", "run.give_up_after=-1", "run.outage_wait=2m", "tasks.count=3"}
+	set := []string{"reward={kind: tested, on_error: zero}", "run.give_up_after=-1", "run.outage_wait=2m", "tasks.count=3", "warnings.env-reward-unused=ignore"}
 	want, _, err := run(t, opened(t, withOutage("", "", 0), job, set...))
 	require.NoError(t, err)
 	for _, part := range []string{"policy", "env", "reward"} {

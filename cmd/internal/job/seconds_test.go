@@ -89,7 +89,7 @@ func delayed(t *testing.T, d delays, e env.Env, strategy search.Strategy, set ..
 			return new(calls).length(ctx, s)
 		}}}, nil
 	})
-	set = append([]string{"tasks.count=1", "agent.max_steps=2", "search={kind: given}", "context={kind: pondering}", "credit={kind: slow}", "reward={kind: slow}"}, set...)
+	set = append([]string{"tasks.count=1", "agent.max_steps=2", "search={kind: given}", "context={kind: pondering}", "credit={kind: slow}", "reward={kind: slow}", "warnings.env-reward-unused=ignore"}, set...)
 	sum, err := opened(t, r, treeJob(t), set...).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
 	require.NoError(t, err)
 	return sum

@@ -48,7 +48,7 @@ func startBrokenOnce(t *testing.T, staleness int) (*Session, *brokenOnce) {
 	config.Register(&r.Rewards, "fragile", "", func(job.Deps, struct{}) (job.Reward, error) {
 		return job.Reward{Weight: 1, Reward: reward.Reward{Name: "fragile", Score: broken.score}}, nil
 	})
-	p, err := job.Parse(r, "job.yaml", []byte("{tasks: {count: 200}, env: calculator, policy: model, search: group, reward: fragile}"), nil)
+	p, err := job.Parse(r, "job.yaml", []byte("{tasks: {count: 200}, env: calculator, warnings: {env-reward-unused: ignore}, policy: model, search: group, reward: fragile}"), nil)
 	require.NoError(t, err)
 	s, _ := startPlan(t, Config{MaxStaleness: staleness, Version: "0"}, p, t.TempDir())
 	return s, broken

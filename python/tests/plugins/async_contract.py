@@ -96,7 +96,8 @@ class Training:
     def job_settings(self):
         (self.dir / "failing.py").write_text(FAILING_REWARD)
         reward = f"{{path: {self.dir / 'failing.py'}, on_error: skip}}" if self.scene.fails else []
-        return [f"env={contract.HERE / 'guessing.py'}", f"reward={reward}", *self.scene.job]
+        replaces = "warnings.env-reward-unused=ignore"
+        return [f"env={contract.HERE / 'guessing.py'}", f"reward={reward}", replaces, *self.scene.job]
 
     def start_server(self):
         self.server = self.shown = self.serve(f"--per-token={SECONDS_PER_TOKEN}s")

@@ -33,6 +33,7 @@ TREES: Json = {
     "context": context.Summarize(trigger=context.Turns(1), max_folds=1, max_reply_tokens=8),
     "search": {"kind": "pairs", "roots": 2, "steps": 1},
     "reward": lambda episode: len(str(episode.messages)) % 7,
+    "warnings": {"env-reward-unused": "ignore"},
 }
 
 

@@ -15,6 +15,7 @@ import (
 
 // walk gives 0.5 for each move, and 2 at the end.
 const walk = `class Walk:
+    add_get_reward = True
     def reset(self, **row): self.last = ""
     def step(self, reply):
         self.last = reply
@@ -29,7 +30,7 @@ const walk = `class Walk:
 func walkJob(t *testing.T, last string) string {
 	tasks := textFile(t, "tasks.jsonl", `{"prompt": "Walk."}`+"\n"+`{"prompt": "Run."}`)
 	replies := textFile(t, "replies.yaml", "[{prompt: Walk, turns: [[on], [stop]]}, {turns: [[on], ["+last+"]]}]")
-	return jobFile(t, fmt.Sprintf("{tasks: %s, env: {kind: python, path: %s}, python: {workers: 1}, search: {kind: group, size: 2}, agent: {max_steps: 2}, policy: {kind: scripted, path: %s}}",
+	return jobFile(t, fmt.Sprintf("{warnings: {env-reward-unused: ignore}, tasks: %s, env: {kind: python, path: %s}, python: {workers: 1}, search: {kind: group, size: 2}, agent: {max_steps: 2}, policy: {kind: scripted, path: %s}}",
 		tasks, textFile(t, "walk.py", walk), replies))
 }
 

@@ -210,7 +210,7 @@ func (p screenplay) perform(t *testing.T, history render.History, set ...string)
 	for _, form := range rewardForms {
 		rewards += ", {path: forms.py, name: " + form + "}"
 	}
-	file := jobFile(t, "{tasks: tasks.jsonl, policy: actor, agent: {max_steps: 500}, python: {workers: 1}, env: "+p.env+", reward: ["+rewards+"]}")
+	file := jobFile(t, "{tasks: tasks.jsonl, policy: actor, agent: {max_steps: 500}, python: {workers: 1}, warnings: {env-reward-unused: ignore}, env: "+p.env+", reward: ["+rewards+"]}")
 	dir := filepath.Dir(file)
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/episode")))
 	ofEnv := slices.DeleteFunc(slices.Clone(p.observations), func(text string) bool { return text[0] != '#' })

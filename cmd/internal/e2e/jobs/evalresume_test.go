@@ -28,7 +28,7 @@ func TestAResumedEvaluationHasTheSameResult(t *testing.T) {
 	slowtest.Mark(t)
 	slowtest.NeedPython(t)
 	reward := textFile(t, "score.py", signallingReward)
-	file := jobFile(t, "{env: calculator, policy: tinylm, agent: {max_tokens: 12, max_steps: 1}, run: {concurrency: 2}, python: {workers: 1}, reward: "+reward+"}")
+	file := jobFile(t, "{env: calculator, policy: tinylm, agent: {max_tokens: 12, max_steps: 1}, run: {concurrency: 2}, python: {workers: 1}, warnings: {env-reward-unused: ignore}, reward: "+reward+"}")
 	args := []string{file, "--count=30", "--rollouts=2"}
 	_, want, _ := evaluated(t, args...)
 	var again []string

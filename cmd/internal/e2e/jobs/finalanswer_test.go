@@ -15,14 +15,15 @@ func TestAFinalTurnNeedsAReader(t *testing.T) {
 	assert.Equal(t, 1, now.TaskTurns)
 	assert.Equal(t, 1.0, now.Reward)
 
+	const replaces = "--set=warnings.env-reward-unused=ignore"
 	reader := "reward=" + textFile(t, "score.py", "def score(response): return float(response == 'Done.')")
 	for set, turns := range map[string]int{"reward=env": 1, reader: 2, "agent.final_answer=true": 2, "agent.final_instruction=Now.": 2} {
 		out := newDir(t)
-		sum := ran(t, file, oneStep, "--set", set, "--out", out)
+		sum := ran(t, file, oneStep, replaces, "--set", set, "--out", out)
 		assert.Equal(t, turns, sum.TaskTurns, set)
 		assert.Equal(t, 1.0, sum.Reward, set)
 		if strings.HasPrefix(set, "reward=") {
-			said := allPrinted(t, "run", file, oneStep, "--set", reader, "--reuse", out, "--out", newDir(t))
+			said := allPrinted(t, "run", file, oneStep, replaces, "--set", reader, "--reuse", out, "--out", newDir(t))
 			assert.Equal(t, turns == 1, strings.Contains(said, "the old run has no final answers"), said)
 		}
 	}

@@ -52,7 +52,7 @@ func TestTheFormOfAReplyDependsOnTheEnvironmentAndNotOnTheLength(t *testing.T) {
 		"reasoning-gym":     {"tasks: {count: 1}, env: {kind: python, path: reasoning_gym, name: one}", "<think>Easy.</think>42"},
 	} {
 		score := textFile(t, "score.py", "def score(completion):\n    return completion[0]['content'] == '"+c.content+"'\n")
-		_, printed := playThinker(t, "run", 1, c.keys+", agent: {max_steps: 2}, python: {workers: 1}, reward: "+score)
+		_, printed := playThinker(t, "run", 1, c.keys+", agent: {max_steps: 2}, python: {workers: 1}, warnings: {env-reward-unused: ignore}, reward: "+score)
 		assert.Regexp(t, `reward +mean 1\.000`, printed, name)
 	}
 }

@@ -100,7 +100,7 @@ func TestARewardOfWeightZeroChangesNoRow(t *testing.T) {
 		"one that breaks":                {folding, "env, ", rewardIn(file, "fragile", "0.0")},
 		"one that never works":           {[]string{"--set=run.give_up_after=1"}, "", rewardIn(file, "broken", "0")},
 		"one that lacks its column":      {[]string{"--set=tasks.skip_bad_rows=true"}, "", "{kind: number, weight: 0}"},
-		"beside one that does not apply": {folding, never + ", ", length},
+		"beside one that does not apply": {append(folding, "--set=warnings.env-reward-unused=ignore"), never + ", ", length},
 		"with rewards at each step":      {[]string{own("env", "steps.py"), own("credit", "credit.py")}, "", length},
 		"with a program":                 {[]string{"--set=env=reply", "--set=player.kind=program", own("player.path", "program.py")}, "", length},
 	} {

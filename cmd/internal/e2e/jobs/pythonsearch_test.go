@@ -34,7 +34,7 @@ type searcher struct {
 func newSearcher(t *testing.T, name string) *searcher {
 	slowtest.Mark(t)
 	slowtest.NeedPython(t)
-	s := &searcher{walker: newWalker(t, "env: walk, python: {workers: 1}, run: {retries: -1}, agent: {max_steps: 12}, search: {path: searches.py, name: "+name+"}")}
+	s := &searcher{walker: newWalker(t, "env: walk, warnings: {env-reward-unused: ignore}, python: {workers: 1}, run: {retries: -1}, agent: {max_steps: 12}, search: {path: searches.py, name: "+name+"}")}
 	require.NoError(t, os.CopyFS(s.beside(""), os.DirFS("testdata/searches")))
 	for name, code := range methodGalleryFiles(t, ".py") {
 		s.write(name, code)

@@ -201,7 +201,7 @@ func TestRewindBranchesWhereTheRewardSays(t *testing.T) {
 	slowtest.Mark(t)
 	w := newWalker(t, "env: walk, reward: first, credit: drgrpo, search: {kind: rewind, size: 2, branches: 3}")
 	dir := newDir(t)
-	sum, err := w.run(t.Context(), dir, "warnings.env-reward-unused=ignore")
+	sum, err := w.run(t.Context(), dir)
 	require.NoError(t, err)
 	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
 	require.Equal(t, checkRewound(t, dir, 2, 1, 3, false), sum.Rewind.Branches)
@@ -344,7 +344,7 @@ func TestRewindInPython(t *testing.T) {
 		{"the reward of step, copied", "env: {kind: python, path: walk.py, branching: copy}", game("named, done")},
 		{"info, replayed, with folds", "env: {kind: python, path: walk.py, branching: replay}" + folds, game(`score, done, False, {"mistake_turn": "this"} if move == "W" else {}`)},
 		{"get_reward after a limit", "env: {kind: python, path: walk.py, branching: replay}, parser: hermes, agent: {max_steps: 4, final_answer: false}", toolWalk},
-		{"a function, after some folds", "env: walk, reward: walk.py" + folds, walkScore},
+		{"a function, after some folds", "env: walk, warnings: {env-reward-unused: ignore}, reward: walk.py" + folds, walkScore},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWalker(t, c.keys+", python: {workers: 1}, credit: drgrpo, search: {kind: rewind, size: 2, branches: 2}")

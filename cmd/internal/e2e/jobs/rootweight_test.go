@@ -34,7 +34,7 @@ func rootWeightsIn(t *testing.T, dir string) []int {
 
 // walkWith plays a walk with some keys. code is the file own.py, if the keys name it.
 func walkWith(t *testing.T, keys, code string) job.Summary {
-	w := newWalker(t, "env: walk, python: {workers: 1}, "+keys)
+	w := newWalker(t, "env: walk, warnings: {env-reward-unused: ignore}, python: {workers: 1}, "+keys)
 	if code != "" {
 		slowtest.Mark(t)
 		slowtest.NeedPython(t)

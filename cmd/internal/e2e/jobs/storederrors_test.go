@@ -51,7 +51,7 @@ func TestAStoredRunShowsTheErrorsThatItsJobHasCounted(t *testing.T) {
 }
 
 func TestAStoredRunShowsTheErrorsOfTools(t *testing.T) {
-	file := toolJob(t, "class Post:\n    def reset(self, **row): pass\n    def price(self):\n        'Gives the price.'\n        return typo\n", `{"name": "price", "arguments": {}}`)
+	file := toolJob(t, "class Post:\n    def reset(self, **row): pass\n    def price(self):\n        'Gives the price.'\n        raise NameError('typo')\n", `{"name": "price", "arguments": {}}`)
 	out := newDir(t)
 	printed := ran(t, file, "--out", out, "--set", "reward="+textFile(t, "score.py", "def score(response): return 1"))
 	require.Equal(t, map[string]int{"tool_raised": 1}, printed.Visible)

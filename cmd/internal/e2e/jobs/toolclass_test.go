@@ -118,7 +118,7 @@ func TestCallIDsAreUniqueAcrossFolds(t *testing.T) {
 	counting := textFile(t, "count.py", countIDs)
 	forgetting := textFile(t, "forget.py", "def compact(c): return c.seed")
 	now := ran(t, toolJob(t, postOffice, wrapInBox, wrapInBox, wrapInBox),
-		"--set", "reward="+counting, "--set", "context="+forgetting, "--set", "agent={max_steps: 3, final_answer: false}", "--out", newDir(t))
+		"--set", "reward="+counting, "--set", "warnings.env-reward-unused=ignore", "--set", "context="+forgetting, "--set", "agent={max_steps: 3, final_answer: false}", "--out", newDir(t))
 	assert.Equal(t, 3.0, now.Reward)
 }
 

@@ -211,7 +211,7 @@ func TestRepeatedRewindsRefuseKeysThatWouldDoNothing(t *testing.T) {
 
 func TestTasksStartFromTheSuccessesThatTheSearchFinds(t *testing.T) {
 	w, dir := newWalker(t, "env: walk, reward: first, "+untilSolvedKeys), newDir(t)
-	set := []string{"tasks.epochs=3", "tasks.start.own=true", "search.size=2", "warnings.env-reward-unused=ignore"}
+	set := []string{"tasks.epochs=3", "tasks.start.own=true", "search.size=2"}
 	sum, err := w.run(t.Context(), dir, set...)
 	require.NoError(t, err)
 	require.Empty(t, w.warned)
