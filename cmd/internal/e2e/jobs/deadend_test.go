@@ -44,7 +44,7 @@ func TestBranchesBeforeAFoldWithoutRoomCountOnce(t *testing.T) {
 	r := cmd.Builtin()
 	cmd.RegisterPolicy(r, "narrow", "", func(none) (policy.Policy, error) { return scripted.NewWindow(reply, 500), nil })
 	file := jobFile(t, fmt.Sprintf(`{tasks: {count: 1}, env: %q, context: %q, policy: narrow, python: {workers: 1},
-		search: {kind: spo-tree, widths: [2, 3]}, credit: drgrpo}`,
+		search: {kind: spo-tree, widths: [2, 3]}, credit: drgrpo, agent: {max_fold_failures: 1}}`,
 		textFile(t, "game.py", winsAtTheEnd), textFile(t, "manager.py", asksTooMuchAfterStuck)))
 	var out bytes.Buffer
 	dir := newDir(t)

@@ -9,7 +9,7 @@ import (
 
 func TestLoopsAreToldAndCut(t *testing.T) {
 	script := jobFile(t, `[{turns: [["`+strings.Repeat("again ", 100)+`"]]}]`)
-	file := jobFile(t, `{tasks: {count: 1}, env: calculator, search: {kind: group, size: 2}, agent: {max_steps: 1, final_answer: false},
+	file := jobFile(t, `{tasks: {count: 1}, env: calculator, search: {kind: group, size: 2}, agent: {max_steps: 1, max_tokens: 512, final_answer: false},
   policy: {kind: scripted, path: "`+script+`"}}`)
 	whole := newDir(t)
 	code, out, errs := focus(t, "run", file, "--out", whole)

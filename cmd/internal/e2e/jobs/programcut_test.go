@@ -33,5 +33,5 @@ func TestTheWarningOfCutRepliesNamesTheLimitOfTheProgram(t *testing.T) {
 	file := jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, command: [%q, %q]}, reward: number, policy: tinylm, search: {size: 1}}", tasks, python, script))
 	var out, errs bytes.Buffer
 	require.Equal(t, cmd.ExitDone, cmd.Run(t.Context(), cmd.Builtin(), []string{"run", file, "--out", newDir(t)}, &out, &errs), errs.String())
-	require.Contains(t, errs.String(), "or the max_tokens that the program asks for")
+	require.Contains(t, errs.String(), "Raise the max_tokens that the program asks for")
 }

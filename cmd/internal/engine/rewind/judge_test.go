@@ -85,7 +85,7 @@ func TestTheJudgeIsAskedOnceForEachRollout(t *testing.T) {
 	require.Len(t, a.requests, 1)
 	assert.Regexp(t, `(?s)\nLies count.\n.* from 0 to 2,`, a.requests[0].Get("messages.0.content").Str)
 	assert.Equal(t, 0.5, a.requests[0].Get("temperature").Num)
-	assert.Contains(t, a.requests[0].Raw, `tokens":2048`)
+	assert.NotContains(t, a.requests[0].Raw, `tokens":`, "the answer may be as long as the API allows")
 
 	other := Case{State: c.WithTurn(rollout.NewTurn(rollout.NewTokens(1), rollout.Completion{}))}
 	j.Find(t.Context(), other, log)

@@ -63,7 +63,7 @@ func (s *scheduler) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan st
 	}
 
 	steps := s.forest.steps()
-	if s.budget.mustWait(steps, req.Replies()) {
+	if s.budget.mustWait(steps, req.Replies(), req.MaxTokens) {
 		return nil, s.budget.nextEnd(), nil
 	}
 	if limit := s.budget.limitReached(steps); limit != "" {

@@ -30,6 +30,15 @@ func (b *budget) limitOf(maxTokens int) int {
 	return maxTokens
 }
 
+// tokensFor returns the most tokens that a request with this max_tokens may sample for a reply. Without
+// agent.max_tokens, only that limit lets several requests share the rollout's tokens at the same time.
+func (b *budget) tokensFor(maxTokens int) int {
+	if limit := b.limitOf(maxTokens); limit > 0 {
+		return min(limit, b.freeTokens())
+	}
+	return b.freeTokens()
+}
+
 // limitReached returns the limit that allows no further turn after so many steps, or an empty string.
 func (b *budget) limitReached(steps int) rollout.StopReason {
 	switch {
@@ -42,7 +51,8 @@ func (b *budget) limitReached(steps int) rollout.StopReason {
 }
 
 // mustWait reports whether a request for so many replies has to wait until a running generation has ended.
-func (b *budget) mustWait(steps, replies int) bool {
+// maxTokens is the request's own limit, or 0.
+func (b *budget) mustWait(steps, replies, maxTokens int) bool {
 	if b.running == 0 {
 		return false
 	}
@@ -52,7 +62,7 @@ func (b *budget) mustWait(steps, replies int) bool {
 	}
 	// The running generations may use tokens that the new turn counts on. Say 150 tokens are left, a reply may have
 	// 100, and one is running. The new turn may sample between 50 and 100, and only the end of that reply tells.
-	free := b.freeTokens()
+	free := b.tokensFor(maxTokens)
 	return b.room(b.sampled+b.reserved+(replies-1)*free) < free
 }
 
@@ -65,8 +75,8 @@ func (b *budget) nextEnd() <-chan struct{} {
 }
 
 // reserve records that a generation starts, and returns the most tokens that it may sample.
-func (b *budget) reserve() (tokens int) {
-	tokens = b.freeTokens()
+func (b *budget) reserve(maxTokens int) (tokens int) {
+	tokens = b.tokensFor(maxTokens)
 	b.reserved += tokens
 	b.running++
 	return tokens

@@ -28,16 +28,16 @@ func TestBudgetLetsARequestWaitOnlyIfARunningReplyDecidesItsLimit(t *testing.T) 
 		t.Run(c.name, func(t *testing.T) {
 			b := budgetOf(c.tokens)
 			for range c.running {
-				b.reserve()
+				b.reserve(0)
 			}
-			require.Equal(t, c.wait, b.mustWait(c.steps, c.replies))
+			require.Equal(t, c.wait, b.mustWait(c.steps, c.replies, 0))
 		})
 	}
 }
 
 func TestBudgetChargesWhatWasSampledAndWakesTheWaiting(t *testing.T) {
 	b := budgetOf(150)
-	reserved := b.reserve()
+	reserved := b.reserve(0)
 	require.Equal(t, 100, reserved)
 	ended := b.nextEnd()
 	require.Equal(t, ended, b.nextEnd(), "all requests wait for one channel")
@@ -51,4 +51,11 @@ func TestBudgetChargesWhatWasSampledAndWakesTheWaiting(t *testing.T) {
 	require.Equal(t, rollout.StopMaxSteps, b.limitReached(5))
 	b.spend(80)
 	require.Equal(t, rollout.StopMaxTokens, b.limitReached(5))
+}
+
+func TestRequestsWithTheirOwnLimitsShareABudgetAtOnce(t *testing.T) {
+	b := budgetOf(100)
+	require.Equal(t, 40, b.reserve(40))
+	require.False(t, b.mustWait(0, 1, 60))
+	require.True(t, b.mustWait(0, 1, 61))
 }

@@ -43,9 +43,6 @@ func (g generation) spentBefore() int {
 	t := g.turn
 	spent := g.request.Spent
 	most := g.reservedTokens
-	if g.request.MaxTokens > 0 {
-		most = min(most, g.request.MaxTokens)
-	}
 	for i, earlier := range t.choices[:t.choice] {
 		running := t.choice - i
 		if g.player.Room(spent+running*most) >= most {

@@ -57,7 +57,7 @@ func (s *scheduler) startGeneration(player *agent.Agent, t *turn) {
 		s.replayer.stopTiming()
 	}
 
-	reserved := s.budget.reserve()
+	reserved := s.budget.reserve(t.req.MaxTokens)
 	s.waiting.begin()
 	g := generation{
 		turn:             t,

@@ -88,6 +88,19 @@ func TestParallelRequestsShareABudget(t *testing.T) {
 	})
 }
 
+func TestTheLimitThatFocusHasToldAProgramCutsNoReply(t *testing.T) {
+	for limit, want := range map[int]string{3: "a long answer", 4: "a lo"} {
+		r := open(t, setup{})
+		r.session.IgnoreLimit(3)
+		r.willSay("a long answer")
+		request := body(user("hi"))
+		request["max_tokens"] = limit
+		_, answer := post(t.Context(), r.session, chatPath, request)
+		assert.Equal(t, want, gjson.Get(answer, "choices.0.message.content").Str)
+		r.end()
+	}
+}
+
 func TestAPromptThatIsTooLong(t *testing.T) {
 	long := []obj{user(strings.Repeat("x", 700))}
 	for _, c := range []struct {
