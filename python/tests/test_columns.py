@@ -238,12 +238,12 @@ class RowTools(Columns):
             self.played(rows, env=ignores)
         renamed = {"path": [{"prompt": "a", "api": TOOLS}], "columns": {"tools": "api"}}
         with self.assertRaisesRegex(JobError, "nothing reads the column api"):
-            self.played(renamed, env=ignores, reward=lambda response, tools=None, **named: 1)
+            self.played(renamed, env=ignores, reward=["env", lambda response, tools=None, **named: 1])
         readers = {
             "reset": {"env": game(lambda self, tools: 1)},
             "keywords of reset": {"env": game(lambda self, **row: len(row["tools"] or ()))},
-            "reward": {"env": ignores, "reward": lambda response, tools: 1},
-            "episode": {"env": ignores, "reward": lambda episode: len(episode.row["tools"] or ())},
+            "reward": {"env": ignores, "reward": ["env", lambda response, tools: 1]},
+            "episode": {"env": ignores, "reward": ["env", lambda episode: len(episode.row["tools"] or ())]},
             "the same tools": {"env": Own},
             "no environment": {"reward": lambda response: 1},
             "prompt": {"env": ignores, "tasks": {"path": rows[1:], "columns": {"prompt": "{prompt} {tools:json}"}}},

@@ -41,10 +41,14 @@ def definition_of(function: Any) -> Any:
 
 def forms_used(function: object, parameter: str, depth: int) -> set[str]:
     """Returns the forms in which a function reads a parameter: TEXT, MESSAGES, both or neither."""
+    return findings_of(function, parameter, depth).forms
+
+
+def findings_of(function: object, parameter: str, depth: int) -> Findings:
     findings = Findings(function)
     with suppress(RecursionError):
         findings.enter(function, [], {parameter: depth})
-    return findings.forms
+    return findings
 
 
 def ignores(function: object, parameter: str) -> bool:
@@ -63,6 +67,7 @@ class Findings:
         self.home = str(getattr(innermost(root), "__module__", "")).partition(".")[0]
         self.forms: set[str] = set()
         self.calls = 0
+        self.is_sure = True  # each function had a source; in any other, a key can belong to another value
 
     def enter(self, called: object, positional: list[int], named: dict[str, int]) -> int:
         """Follows a call with arguments of these depths, and returns the depth of its result."""
@@ -74,6 +79,7 @@ class Findings:
             return OTHER
         node = definition_of(function)
         if node is None:
+            self.is_sure = False
             reach = Reach(function, None)
             if reach.texts() & {"content", "tool_calls"}:
                 self.forms.add(MESSAGES)

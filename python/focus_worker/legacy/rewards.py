@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from ..boundary.reward_texts import MESSAGES, TEXT
-from .bodies import BATCH, COMPLETION, forms_used, ignores
+from .bodies import BATCH, COMPLETION, findings_of, forms_used, ignores
 
 
 def mentions_messages(source: str) -> bool:
@@ -33,10 +33,13 @@ class FormInBody:
             re.search(r"\[-?\d\](\[|\.get\()'content'", source) is not None
         )  # as in x[-1]["content"]
         self.used: set[str] = set()  # the forms in which the code reads the completion
+        self.is_sure = True  # `used` was read from the source, so it is enough for a refusal
         self.keeps_prompt = False  # the code reads the prompt as messages, also beside a completion that is a text
         if parameter:
             depth = BATCH if parameter == "completions" else COMPLETION
-            self.used = {declared} if declared else forms_used(function, parameter, depth)
+            findings = findings_of(function, parameter, depth)
+            self.used = {declared} if declared else findings.forms
+            self.is_sure = bool(declared) or findings.is_sure
             prompt = parameter.replace("completion", "prompt")
             if self.mentions_messages and key != "plain":
                 self.keeps_prompt = MESSAGES in forms_used(function, prompt, depth)

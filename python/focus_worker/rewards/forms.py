@@ -73,12 +73,13 @@ class Form:
         """Says why the function would give wrong rewards in the given form, or returns ""."""
         other = OPPOSITE[given]
         gets = f"would get {WORDS[given]}"
-        if self.used == {other} and self.hint == given:
+        reads_other = self.used == {other} and self.body.is_sure
+        if reads_other and self.hint == given:
             return (
                 f"{gets}, as its type hint says, but its code reads {WORDS[other]}. Write {self.hint_for(other)}. "
                 f'If the hint is right, give the function the attribute `completion_form = "{given}"`'
             )
-        if self.used == {other}:
+        if reads_other:
             return f"{gets}, but its code reads {WORDS[other]}. For that form, {self.advice(other)}"
         if self.hint == other and self.key and self.used != {given}:
             return f"{gets} against its type hint, because reward.convention is {self.key}. {self.choices(given)}"
@@ -94,6 +95,8 @@ class Form:
             says = "completion_form" if self.declared else f"the type hint of `{self.parameter}`"
             decides = "the trainer" if self.plug_in else "reward.convention"
             return f"{gets}, although {says} says {WORDS[self.hint]}, because {decides} decides. {self.choices(given)}"
+        if self.used == {OPPOSITE[given]} and not self.hint:
+            return f"{gets}, but its code seems to read {WORDS[OPPOSITE[given]]}. {self.choices(given)}"
         if given != usual and not self.hint:
             return f"{gets} only because its code has the key 'content', 'role' or 'tool_calls'. {self.choices(given)}"
         return ""
