@@ -225,7 +225,7 @@ func TestWhatARewardGetsFromItsTrainer(t *testing.T) {
 		{`{}`, "global_step_7+lora2", state, "trainer_state.global_step", "7", ""},
 		{`{}`, "tinker://4f:train:0/sampler_weights/step-9", state, "trainer_state.global_step", "9", ""},
 		{`{}`, "3fa9", state, "trainer_state.global_step", "0", `"3fa9" of the weights names no step`},
-		{`{}`, "3", state, "trainer_state.max_steps", "1", "has not told focus max_steps"},
+		{`{}`, "3", state, "trainer_state.max_steps", "1", "reads max_steps of trainer_state"},
 	} {
 		var notices strings.Builder
 		h.Notice, h.Trainer = &notices, json.RawMessage(c.trainer)
