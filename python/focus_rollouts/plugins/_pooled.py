@@ -12,7 +12,13 @@ from .._rows._agents import rollout_reward
 from ..row import Row
 
 _OF_FOCUS = "focus/"
-_TOTAL = re.compile(r"focus/(.*/)?(groups|rollouts|rollouts_failed|generated_tokens|prompt_tokens|reward/left_out)")
+# The metrics of a batch that are counts. In a mixture, the name of the source comes before them.
+_TOTAL = re.compile(
+    r"focus/((?!rewards/|env/)[^/]+/(sources/[^/]+/)?)?"
+    r"(groups|rollouts|rollouts_failed|(generated|prompt|scored)_tokens|row_tokens(/repeated)?|reward/left_out"
+    r"|replayed_calls|main/uncertain|hacks(/.+)?|(loops|sub_agents|unused_summaries)/.+"
+    r"|dropped/(stale|zero_spread|failed|outage)|folds/(count|cut|freed_nothing|shortened_requests))"
+)
 _OF_SCORED = re.compile(r"reward|reward_std|(reward|success)/mean(_with_dropped)?")
 
 

@@ -154,8 +154,11 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         )
         evaluated = asyncio.run(trainer.eval())
         first, second = batches
-        of_both = {name: (3 * first[name] + second[name]) / 4 for name in first.keys() & second.keys()}
-        self.assert_logged(first | second | of_both, evaluated, "eval/all/focus/")
+        means = "reward/mean", "length/mean", "rewards/state/global_step"
+        of_both = {name: (3 * first[name] + second[name]) / 4 for name in means}
+        of_both |= {name: first[name] + second[name] for name in ("groups", "rollouts", "generated_tokens")}
+        self.assert_logged(of_both, evaluated, "eval/all/focus/")
+        self.assertLessEqual({f"eval/all/focus/{name}" for name in first | second}, evaluated.keys())
         self.play_and_close(trainer)
         self.assert_logged(batches[2], trainer.all_metrics)
         self.assertEqual((self.states(), self.states("eval-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))

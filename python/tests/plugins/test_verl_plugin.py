@@ -557,6 +557,8 @@ class VerlPluginTest(VerlTrainerTest):
                 [],
                 "actor_rollout_ref.actor.policy_loss.rollout_correction.score_centering=true",
             ),
+            ("env.limits.turn_calls", [], f"{rollout}.multi_turn.max_parallel_calls=2"),
+            ("env.limits.result_bytes", [], f"{rollout}.multi_turn.max_tool_response_length=4096"),
             ("no salt", [], f"{rollout}.external_kv_cache_invalidation=salt"),
             ("preset.*`reward` of the job", [], "reward.preset=gsm8k"),
             ("reward_manager.name=dapo", [], *DAPO[1:]),
