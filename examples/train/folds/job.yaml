@@ -6,4 +6,4 @@ env: {kind: notes, min_hops: 3, max_hops: 3, split: train, limits: {round_calls:
 policy: tinylm
 context: {kind: summarize, trigger: state_counter, max_interactions: 2, max_reply_tokens: 64}
 search: {kind: group, size: 8}
-agent: {max_steps: 16, max_tokens: 96}
+agent: {max_steps: 16, max_tokens: 96, max_fold_failures: 1}

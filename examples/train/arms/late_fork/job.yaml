@@ -12,5 +12,5 @@ context:
   max_reply_tokens: 12
   max_folds: 1
 search: {kind: group, size: 4}
-agent: {max_steps: 6, max_tokens: 40, final_answer: false}
+agent: {max_steps: 6, max_tokens: 40, final_answer: false, max_fold_failures: 1}
 warnings: {reply-cut: ignore, fold-cut: ignore, fold-bad: ignore}    # the untrained model writes bad notes
