@@ -108,7 +108,14 @@ def ray(t: Trial, node: Host) -> None:
     )
     until("Ray has started", lambda: "Ray runtime started" in head.said())
     driver = node.start(
-        sys.executable, EXAMPLES / "ray_workers.py", t.url, "--unencrypted", "--workers=2", "--cpus=1", FOCUS_QUEUE_TOKEN=t.token, **env
+        sys.executable,
+        EXAMPLES / "ray_workers.py",
+        t.url,
+        "--unencrypted",
+        "--workers=2",
+        "--cpus=1",
+        FOCUS_QUEUE_TOKEN=t.token,
+        **env,
     )
     until("both workers are full", lambda: len(t.gate.held("node")) == 2 * ROOM)
     os.kill(next(pid for pid in family(head.pid) if Path(f"/proc/{pid}/comm").read_text() == "focus\n"), SIGKILL)
