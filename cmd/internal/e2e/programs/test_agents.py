@@ -179,28 +179,25 @@ class AgentsTest(unittest.TestCase):
 
     def test_a_rollout_from_outside_scores_its_agents(self):
         player = {"kind": "program", "main": "x", "models": {"x": "policy", "o": "policy"}}
-        path = self.job(player=player, search={"size": 3}, run={"retries": 0})
-        with Job(path, out="run") as job, ThreadPoolExecutor(1) as threads:
-            batch = threads.submit(job.batch, 1, timeout=120)
-            for end in (
-                {"agents": {"x": 1, "o": 0}},
-                {"reward": {"reward": 3, "agents": {"x": 2}}},
-                {"agents": {"x": 1}},
-            ):
-                with job.open_rollout(timeout=60) as rollout:
-                    for name in "xo":
-                        body = json.dumps({"model": name, "messages": rollout.messages}).encode()
-                        request = urllib.request.Request(
-                            rollout.base_url + "/chat/completions", body, {"Authorization": "Bearer " + rollout.api_key}
-                        )
-                        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
-                    rollout.end(**end)
-            rows = batch.result().rows()
+        path = self.job(player=player, run={"retries": 0})
+
+        def play(out, *ends):
+            with Job(path, out=out) as job, ThreadPoolExecutor(1) as threads:
+                batch = threads.submit(job.batch, 1, timeout=120)
+                for end in ends:
+                    with job.open_rollout(timeout=60) as rollout:
+                        url = rollout.base_url + "/chat/completions"
+                        for name in "xo":
+                            body = json.dumps({"model": name, "messages": rollout.messages}).encode()
+                            request = urllib.request.Request(url, body, {"Authorization": "Bearer " + rollout.api_key})
+                            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+                        rollout.end(**end)
+                return batch.result()
+
+        both = {"agents": {"x": 1, "o": 0}}
+        batch = play("run", both, {"reward": {"reward": 3, "agents": {"x": 2}}})
         self.assertEqual(
-            sorted((row["agent"], row["reward"]) for row in rows if row["valid"]),
-            [("o", 0), ("o", 3), ("x", 1), ("x", 2)],
+            sorted((row["agent"], row["reward"]) for row in batch.rows()), [("o", 0), ("o", 3), ("x", 1), ("x", 2)]
         )
-        self.assertEqual(
-            [info(row)["failure"]["cause"] for row in rows if not row["valid"]], ["agent_without_score"] * 2
-        )
-        self.assertEqual(batch.result().metrics["main/uncertain"], 0)
+        self.assertEqual(batch.metrics["main/uncertain"], 0)
+        self.assertRaisesRegex(JobError, 'the agent "o" has no score', play, "other", both, {"agents": {"x": 1}})
