@@ -30,7 +30,7 @@ func resumeAs(t *testing.T, r *cmd.Registry, run, now string, set ...string) err
 	second, err := job.Parse(r, "job.yaml", []byte(now), set)
 	require.NoError(t, err)
 	dir := t.TempDir()
-	require.NoError(t, rundir.File{Config: first.JSON}.Write(nil, dir))
+	require.NoError(t, rundir.File{Rules: rundir.Rules, Config: first.JSON}.Write(nil, dir))
 	_, err = second.Resume(dir)
 	return err
 }

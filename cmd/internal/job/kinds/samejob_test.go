@@ -33,7 +33,7 @@ func TestResumeAcceptsTheSameJobInOtherWords(t *testing.T) {
 		}
 		dir := filepath.Join(t.TempDir(), "run")
 		require.NoError(t, os.Mkdir(dir, 0o700))
-		require.NoError(t, rundir.File{Config: plan(c.run).JSON}.Write(nil, dir))
+		require.NoError(t, rundir.File{Rules: rundir.Rules, Config: plan(c.run).JSON}.Write(nil, dir))
 		if _, err := plan(c.now).Resume(dir); c.changed == "" {
 			require.NoError(t, err, c.now)
 		} else {
