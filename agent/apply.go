@@ -35,7 +35,7 @@ func (st *step) apply(ctx context.Context, parsed *Taken) error {
 	manager.End()
 	t.Timing.Apply = time.Since(started)
 	if err != nil {
-		return applyError(s, err)
+		return applyError(s, replyError{err, *t.Reply})
 	}
 	if asked != nil {
 		done.Rollout = branchdata.With[*contexts.Asked](&done.Rollout, nil) // branches will share this state
@@ -44,6 +44,17 @@ func (st *step) apply(ctx context.Context, parsed *Taken) error {
 	}
 	return st.appendTurn(ctx, parsed, &done, asked)
 }
+
+// replyError is an error in answering a reply. The rollout does not get that turn, so a job takes the reply from here.
+type replyError struct {
+	error
+	reply rollout.Message
+}
+
+func (e replyError) Unwrap() error { return e.error }
+
+// Unanswered returns the reply.
+func (e replyError) Unanswered() rollout.Message { return e.reply }
 
 func applyError(s *rollout.State, err error) error {
 	return fmt.Errorf("apply turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)

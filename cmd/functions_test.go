@@ -4,15 +4,19 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"math"
+	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
+	"focus/env"
 	"focus/env/calculator"
 	"focus/env/reward"
+	"focus/policy/scripted"
 	"focus/rollout"
 	"focus/search"
 )
@@ -156,5 +160,49 @@ func TestAMistakeInTheFunctionsIsRefused(t *testing.T) {
 		change(&j)
 		_, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
 		require.ErrorContains(t, err, says)
+	}
+}
+
+func TestABrokenStepInGoStopsTheJobUntilItHasOnError(t *testing.T) {
+	for name, c := range map[string]struct {
+		broken  func() error
+		onError string
+		want    []*float64
+	}{
+		"a panic":  {func() error { panic("odd reply") }, "zero", []*float64{new(1.0), new(0.0)}},
+		"an error": {func() error { return errors.New("odd reply") }, "skip", []*float64{new(1.0)}}, // a failed rollout without a turn has no row
+	} {
+		t.Run(name, func(t *testing.T) {
+			game, err := env.NewToolEnv(env.ToolConfig[string]{
+				Name: "game",
+				Open: func(_ context.Context, task rollout.Task) (string, []rollout.Message, error) {
+					return task.Messages[0].Content, task.Messages, nil
+				},
+				Reply: func(_ context.Context, call env.Call[string], _ string) (env.Effect[string], error) {
+					if call.State == "Run." {
+						return env.Effect[string]{}, c.broken()
+					}
+					return env.Effect[string]{State: call.State, Outcome: new(1.0), Done: true}, nil
+				},
+			})
+			require.NoError(t, err)
+			tasks := filepath.Join(t.TempDir(), "tasks.jsonl")
+			require.NoError(t, os.WriteFile(tasks, []byte(`{"prompt": "Walk."}`+"\n"+`{"prompt": "Run."}`), 0o600))
+			j := cmd.Job{Keys: "{tasks: " + tasks + ", search: {size: 1}, run: {retries: -1}}", Log: io.Discard}
+			j.Agent.Policy = scripted.New(scripted.Say("seven"))
+			j.Agent.Env = game
+
+			_, err = j.Run(t.Context(), t.TempDir())
+			require.ErrorContains(t, err, `The reply was "seven"`)
+			require.ErrorContains(t, err, `Job.OnError = "`+c.onError)
+
+			j.OnError = c.onError
+			dir, _ := ran(t, j)
+			var rewards []*float64
+			for _, row := range rowsIn(t, dir) {
+				rewards = append(rewards, row.Reward)
+			}
+			require.ElementsMatch(t, c.want, rewards)
+		})
 	}
 }

@@ -116,12 +116,12 @@ func TestResultsOfRewards(t *testing.T) {
 	cases := []struct{ answer, want string }{
 		{"nan", "value returned 'nan'; a score is a finite number, or None if the reward does not apply"},
 		{"infinity", "value returned 'inf'; a score is a finite number"},
-		{"text", "value returned 'good'; a score is a finite number"},
+		{"text", "value returned the text 'good'; a text is never a score"},
 		{"odd", "value returned 'a Odd that cannot be shown'; a score is"},
 		{"no score", "value returned {'found': 1}; a dict needs the key `score`"},
 		{"nothing", `{"score":null}`},
 		{"true", `{"score":1}`},
-		{"numeral", `{"score":0.5}`},
+		{"numeral", "value returned the text '0.5'; a text is never a score"},
 		{"pair", `{"score":1}`},
 		{"tensor", `{"score":0.25}`},
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/engine/tally"
+	"focus/env"
 	"focus/env/reward"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -66,9 +67,13 @@ func lastReply(s *rollout.State) string {
 	if len(replies) == 0 {
 		return ""
 	}
-	last := replies[len(replies)-1].Whole()
-	text := last.Content
-	for _, call := range last.ToolCalls {
+	return quotedReply(replies[len(replies)-1].Message)
+}
+
+func quotedReply(reply rollout.Message) string {
+	reply = reply.Whole()
+	text := reply.Content
+	for _, call := range reply.ToolCalls {
 		text += fmt.Sprintf("%s(%s)", call.Name, call.Arguments)
 	}
 	return quotedEnds(text)
@@ -116,12 +121,27 @@ func (s *source) brokenInFailed(end *rollout.State, f *rollout.Failure) *BrokenE
 	if f.Cause == scoring.CauseNoReward || f.Cause == scoring.CauseAgentMissing {
 		return brokenAt(end, "the agent program gave no score", "", f.Detail)
 	}
-	if !blame.IsBrokenCode(f) || playedAgain(f) || byNeighbour(f) || s.EnvSection == "" || s.EnvOnError == scoring.OnErrorSkip {
+	inStep, hasReply := errors.AsType[unansweredError](f)
+	// Go code raises an error by returning it. The errors of tools have their own rules.
+	returnedByStep := s.EnvInGo && hasReply && f.Cause == string(blame.InEnvironment) && !errors.As(f, new(*env.ToolError))
+	if !blame.IsBrokenCode(f) && !returnedByStep {
+		return nil
+	}
+	if playedAgain(f) || byNeighbour(f) || s.EnvSection == "" || s.EnvOnError == scoring.OnErrorSkip {
 		return nil
 	}
 	broken := brokenAt(end, "the environment broke", s.EnvSection, f.Detail)
 	broken.OnlySkip = true
+	if hasReply {
+		broken.Reply = quotedReply(inStep.Unanswered())
+	}
 	return broken
+}
+
+// unansweredError is the agent's error for a reply that the environment could not answer.
+type unansweredError interface {
+	error
+	Unanswered() rollout.Message
 }
 
 // brokenInTree returns the error for which a scored tree must not be written, or nil.

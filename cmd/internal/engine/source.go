@@ -29,8 +29,8 @@ type Source struct {
 	// empty for a built-in environment, which never stops the job.
 	EnvOnError, EnvSection string
 	// EnvScores says that the environment is known to have code for a reward. EnvDrops says that it may leave a rollout
-	// without one on purpose.
-	EnvScores, EnvDrops bool
+	// without one on purpose. EnvInGo says that it is the user's Go code.
+	EnvScores, EnvDrops, EnvInGo bool
 	// Single says that there is no environment, so that each rollout is one reply.
 	Single bool
 	// Manager says how the context manager makes prompts differ from the episode.

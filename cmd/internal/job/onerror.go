@@ -51,6 +51,7 @@ func (s *Source) readEnvOnError() {
 		s.EnvOnError = value
 	}
 	s.EnvScores = s.inPython() && !s.Env.Abilities().Unscored
+	s.EnvInGo = !s.inPython() && !KindOf(&s.Plan.registry.Envs, section).Service
 	if d, ok := s.Env.(dropper); ok {
 		s.EnvDrops = d.DropsRollouts()
 	}

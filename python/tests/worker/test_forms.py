@@ -206,8 +206,7 @@ class Forms(Played):
 
     def test_what_can_have_worked_is_not_refused(self):
         worked = {
-            "score": ["text of a number", "bytes", "numbers"],
-            "reward": ["text of a number"],
+            "score": ["numbers"],
             "done": ["none", "two", "text", "empty text", "empty list", "one text", "record", "flags by player"],
             "observation": [name for name in VALUES if name != "message of an object"],
             "result": list(VALUES.keys() - {"message of an object"}),
@@ -216,6 +215,12 @@ class Forms(Played):
         for entrance, names in worked.items():
             self.load_for(entrance)
             self.assertEqual([name for name in names if self.through(entrance, VALUES[name]) is REFUSED], [], entrance)
+
+    def test_a_text_is_never_a_score(self):
+        for entrance in "score", "reward", "outcome":
+            self.load_for(entrance)
+            for name in "text of a number", "bytes":
+                self.assertIs(self.through(entrance, VALUES[name]), REFUSED, (entrance, name))
 
     def test_a_flag_that_python_would_read_against_its_meaning_is_refused(self):
         self.load_for("done")

@@ -93,7 +93,7 @@ func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
 			return brokenEnv{e}, err
 		})
 		plan, err := job.Load(r, quickstart, []string{
-			"policy={kind: vllm, url: " + srv.URL + ", tokenizer: " + modelDir + "}", "env=broken", "tasks.count=2", "search.size=2",
+			"policy={kind: vllm, url: " + srv.URL + ", tokenizer: " + modelDir + "}", "env={kind: broken, on_error: skip}", "tasks.count=2", "search.size=2",
 		})
 		require.NoError(t, err)
 		live, err := plan.Open(t.Context())
