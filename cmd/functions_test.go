@@ -123,6 +123,7 @@ func TestABrokenFunctionGivesNoReward(t *testing.T) {
 		}
 		byReward := sumsJob(t)
 		byReward.Rewards = []reward.Reward{reward.Func("mine", func(_ context.Context, s reward.Sample) (float64, error) { return score(s.Episode()) })}
+		byReward.Keys += "warnings: {env-reward-unused: ignore}"
 		_, err := byReward.Run(t.Context(), t.TempDir())
 		require.ErrorContains(t, err, `set Job.OnError = "zero"`, name)
 		byReward.OnError = "skip"
