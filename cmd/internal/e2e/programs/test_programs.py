@@ -275,8 +275,6 @@ async def play(base_url, api_key):
             "the words of an outage": (lambda _: throw(ValueError("connection refused")), 0),
             "a quoted traceback": (lambda _: throw(RuntimeError(quoted)), 0),
             "an import of the model's code": (lambda _: exec("import no_such_package"), 0),  # noqa: S102
-            "a text": (lambda rollout: rollout.end("0.5"), 0.5),
-            "no number": (lambda rollout: rollout.end(float("nan")), None),
             "an output that is no JSON": (lambda rollout: rollout.end(0.5, output={(1, 2): 3}), 0.5),
             "a dict": (lambda rollout: rollout.end({"score": 0.75, "output": "Rome"}), 0.75),
         }
@@ -303,6 +301,12 @@ async def play(base_url, api_key):
             group = threads.submit(job.play, [{"prompt": "a missing package"}])
             play(lacking)
             self.assertRaisesRegex(JobError, "Install the package", group.result)
+        for value in "0.5", float("nan"):
+            file = self.job(way="outside", agent={"max_tokens": 1})
+            with ThreadPoolExecutor(1) as threads, Job(file, out=self.dir / f"run-{value}") as job:
+                group = threads.submit(job.play, [{"prompt": "no score"}])
+                play(lambda rollout, value=value: rollout.end(value))
+                self.assertRaisesRegex(JobError, "the agent program gave no score", group.result)
 
     def test_a_reward_reads_a_pydantic_model_of_a_function_and_from_outside(self):
         code = """
