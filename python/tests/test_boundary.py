@@ -69,6 +69,7 @@ class Boundary(ObjectTest):
         script = [{"prompt": "Go", "turns": [[CALL], [CALL], ["End."]]}]
         pathlib.Path("walk.yaml").write_text(json.dumps(script))
         job = {"policy": {"kind": "scripted", "path": "walk.yaml"}, "search": {"size": 1}}
+        job["warnings"] = {"env-reward-unused": "ignore"}  # some rewards here replace that of Walk
         return play(job if "mix" in keys else job | {"tasks": ["Go on."], "env": Walk}, quiet=True, **keys)
 
     def test_each_kind_of_object_gets_its_args(self):
