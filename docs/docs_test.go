@@ -125,7 +125,7 @@ func TestEveryReferencePageIsLinked(t *testing.T) {
 func TestOnlyOneTableNamesCommits(t *testing.T) {
 	const row = `(?m)^\| \d+\.\d+\.\d+ \| ([0-9a-f]{7,8}) \|`
 	commits := matches(row, read(t, "CHANGELOG.md"))
-	require.Subset(t, commits, matches(`unpack ([0-9a-f]{7,8})`, read(t, ".ci/stages/releases")))
+	require.Subset(t, commits, matches(`last=([0-9a-f]{7,8})`, read(t, ".ci/stages/releases")))
 	for _, page := range append(written(t), "README.md", "CHANGELOG.md") {
 		text := without(row, read(t, page))
 		for _, commit := range commits {

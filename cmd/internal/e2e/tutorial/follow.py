@@ -101,7 +101,12 @@ def compare(shown: str, printed: str) -> None:
         rest = rest[rest.index(part) + len(part) :]
 
 
-def follow(page: str) -> str:
+def program_of(page: str) -> list[tuple[str, str, str, str]]:
+    """Returns the blocks that are saved or run."""
+    return [block for block in BLOCK.findall(page) if block[0] or block[1] or block[2] == "sh"]
+
+
+def follow(page: str, *, compares: bool) -> str:
     """Returns what the commands printed."""
     printed: list[str] = []  # one text for each `sh` block and each cell
     variables: dict[str, dict[str, Any]] = {}  # by script
@@ -123,7 +128,7 @@ def follow(page: str) -> str:
                         serve(command, stack)
                     else:
                         printed[-1] += run(command)
-            elif language == "text":
+            elif language == "text" and compares:
                 compare(text, printed[-1] if printed else "")
     if not printed:
         sys.exit("there is no command to run")
@@ -133,4 +138,13 @@ def follow(page: str) -> str:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("page", type=pathlib.Path)
-    print(follow(parser.parse_args().page.read_text()), end="")
+    parser.add_argument(
+        "--replaced-by",
+        type=pathlib.Path,
+        help="today's form of a page of a release. The release's page then runs only if their programs differ, "
+        "and it may print other texts than it shows",
+    )
+    arguments = parser.parse_args()
+    source, newer = arguments.page.read_text(), arguments.replaced_by
+    if not (newer and newer.exists() and program_of(newer.read_text()) == program_of(source)):
+        print(follow(source, compares=not newer), end="")
