@@ -60,7 +60,7 @@ func TestABatchCountsItsLoops(t *testing.T) {
 	for limit, length := range map[string]int{"0": 512, "100": 100} {
 		synctest.Test(t, func(t *testing.T) {
 			m := saying(strings.Repeat("again, ", 100))
-			s, _ := start(t, m, t.TempDir(), 0, "agent.max_steps=1", "agent.final_answer=false", "agent.max_repeated_tokens="+limit)
+			s, _ := start(t, m, t.TempDir(), 0, "agent.max_steps=1", "agent.max_tokens=512", "agent.final_answer=false", "agent.max_repeated_tokens="+limit)
 			got := take(t, s, 2).Metrics
 			assert.EqualValues(t, 4, got["loops/replies"])
 			assert.EqualValues(t, 4*length, got["loops/tokens"])
