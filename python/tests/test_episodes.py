@@ -263,7 +263,8 @@ assert Same is Episode"""
         ]
         keys = {"search": {"size": 1}, "agent": {"max_steps": 1, "max_tokens": 8, "final_answer": False}}
         keys["warnings"] = {"env-reward-unused": "ignore"}
-        run = play(JOB, tasks=tasks, run={"concurrency": 1, "give_up_after": -1}, env=Desk, reward=score, **keys)
+        keys |= {"env": {"path": Desk, "on_error": "skip"}, "reward": {"path": score, "on_error": "skip"}}
+        run = play(JOB, tasks=tasks, run={"concurrency": 1, "give_up_after": -1}, **keys)
         frame = run.to_pandas(by="rollout").fillna({"error": "", "error_detail": ""}).set_index("task_id")
         self.assertEqual(frame.index[-1], "reset")
         self.assertEqual(list(frame.loc["none", ["error", "error_detail", "mistakes"]]), ["", "", 7])
