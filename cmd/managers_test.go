@@ -206,7 +206,7 @@ func (m rewriting) Compact(_ context.Context, c contexts.Compaction) (contexts.R
 	return contexts.Result{Messages: m.keep(c)}, nil
 }
 
-func TestAJobWarnsOfAResultWithoutTheTask(t *testing.T) {
+func TestAJobStopsAtAResultWithoutTheTask(t *testing.T) {
 	task := func(c contexts.Compaction) string { return c.Seed[len(c.Seed)-1].Content }
 	for name, c := range map[string]struct {
 		text  func(contexts.Compaction) string
@@ -229,9 +229,13 @@ func TestAJobWarnsOfAResultWithoutTheTask(t *testing.T) {
 		}}
 		var log strings.Builder
 		j.Log = &log
-		_, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
-		require.NoError(t, err)
-		assert.Equal(t, c.warns, strings.Contains(log.String(), "task-lost"), "%s: %s", name, &log)
+		sum, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
+		if !c.warns {
+			require.NoError(t, err, name)
+			continue
+		}
+		require.ErrorContains(t, err, "[task-lost]", name)
+		assert.Zero(t, sum.Samples, name)
 	}
 }
 

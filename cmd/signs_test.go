@@ -111,8 +111,20 @@ func TestAForgottenStateGivesAWarning(t *testing.T) {
 		c.job.Keys += "run: {concurrency: 1}"
 		log := logOf(t, c.job)
 		assert.Equal(t, c.warns, strings.Contains(log, "play has returned an Effect without State"), "%s: %s", name, log)
-		assert.Equal(t, c.warns, strings.Contains(log, "[tool-state]"), "%s: %s", name, log)
 	}
+}
+
+func TestAStateThatIsSurelyWrongStopsTheJobBeforeItsRows(t *testing.T) {
+	run := func(j cmd.Job) (samples int, err error) {
+		sum, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
+		return sum.Samples, err
+	}
+	samples, err := run(toolJob(t, func() string { return "owl" }, func(string) env.Effect[string] { return env.Effect[string]{} }))
+	require.ErrorContains(t, err, "[tool-state]")
+	assert.Zero(t, samples)
+
+	_, err = run(toolJob(t, func() int { return 1 }, func(int) env.Effect[int] { return env.Effect[int]{State: 0} }))
+	require.NoError(t, err, "a counter may have come to zero")
 }
 
 // dice is the policy of the guide, with an engine that says "3" or ends its reply, each with probability 1/2.
@@ -154,7 +166,6 @@ func TestAnIncompleteReplyGivesAWarning(t *testing.T) {
 		"":                    func(*rollout.Completion) {},
 		"Completion.Exact":    func(c *rollout.Completion) { c.Exact = false },
 		"Completion.Logprobs": func(c *rollout.Completion) { c.Logprobs, c.LogprobMode = nil, "" },
-		"Completion.Finish":   func(c *rollout.Completion) { c.Finish = "" },
 	}
 	for field, omit := range omissions {
 		j := talkJob(t)
@@ -163,6 +174,14 @@ func TestAnIncompleteReplyGivesAWarning(t *testing.T) {
 		assert.Contains(t, log, field)
 		assert.Equal(t, min(len(field), 1), strings.Count(log, "Completion."), "%s: %s", field, log)
 	}
+}
+
+func TestAReplyWithoutFinishStopsTheJobBeforeItsRows(t *testing.T) {
+	j := talkJob(t)
+	j.Agent.Policy = sloppy{dice(), func(c *rollout.Completion) { c.Finish = "" }}
+	sum, err := j.Run(t.Context(), filepath.Join(t.TempDir(), "run"))
+	require.ErrorContains(t, err, "Completion.Finish")
+	assert.Zero(t, sum.Samples)
 }
 
 // fault is what a method of one of the parts below does: it returns an error, or panics.

@@ -27,7 +27,12 @@ func (e *ToolEnv[S]) notices() []notice.Warning {
 	for _, name := range slices.Sorted(maps.Keys(e.resets)) {
 		if e.resets[name].forgets(reflect.TypeFor[S]()) {
 			text := name + " has returned an Effect without State, which sets the state to zero. To keep the state, return Effect{State: c.State}"
-			all = append(all, notice.Warning{Code: notice.ToolState, Subject: "reset by " + name, Text: text})
+			// A counter or a switch comes to zero in the usual course, so the rewards may well be right.
+			code := notice.ToolState
+			if hasOnlyNumbers(reflect.TypeFor[S]()) {
+				code = notice.EnvOwn
+			}
+			all = append(all, notice.Warning{Code: code, Subject: "reset by " + name, Text: text})
 		}
 	}
 	return all

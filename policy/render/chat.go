@@ -44,7 +44,7 @@ func NewChat(r Renderer, tok Tokenizer, history History) (*Chat, error) {
 // Abilities returns the abilities that come from the renderer and the tokenizer.
 func (c *Chat) Abilities() policy.Abilities {
 	a := policy.Abilities{Continue: c.Continue, Decode: c.Decode, Text: c.Text, StopIDs: c.StopIDs(), Rewrites: c.Rewrites, Warnings: c.Warnings()}
-	a.Notices = notice.ModelFolder.Each(a.Warnings...)
+	a.Notices = notice.ModelFolder.Each(c.faults()...)
 	a.Description.TokenizerHash, a.Description.TemplateHash = c.TokenizerHash(), c.TemplateHash()
 	a.Description.Template = c.from
 	if t, ok := c.tokenizer.(interface{ Spellings() []string }); ok {

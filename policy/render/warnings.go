@@ -8,22 +8,30 @@ import (
 	"focus/rollout"
 )
 
-// Warnings says what is probably wrong with a model's folder that can still be used.
+// Warnings says what is probably wrong with a model's folder that can still be loaded.
 func (c *Chat) Warnings() []string {
-	var out []string
-	if c.warning != "" {
-		out = append(out, c.warning)
-	}
+	out := c.faults()
 	if t, ok := c.tokenizer.(*tokenizer.Tokenizer); ok {
 		out = append(out, t.Warnings()...)
+	}
+	for _, id := range c.StopIDs() {
+		if !c.IsAdded(id) && len(c.tokenizer.AppendBytes(nil, []rollout.TokenID{id})) == 0 {
+			out = append(out, fmt.Sprintf("the stop token %d does not exist in the model's tokenizer: correct eos_token_id in generation_config.json", id))
+		}
+	}
+	return out
+}
+
+// faults returns those of [Chat.Warnings] that make prompts or replies wrong. A job stops at them.
+func (c *Chat) faults() (out []string) {
+	if c.warning != "" {
+		out = append(out, c.warning)
 	}
 	for _, id := range c.StopIDs() {
 		if c.IsAdded(id) {
 			continue
 		}
-		if text := c.tokenizer.AppendBytes(nil, []rollout.TokenID{id}); len(text) == 0 {
-			out = append(out, fmt.Sprintf("the stop token %d does not exist in the model's tokenizer: correct eos_token_id in generation_config.json", id))
-		} else {
+		if text := c.tokenizer.AppendBytes(nil, []rollout.TokenID{id}); len(text) > 0 {
 			out = append(out, fmt.Sprintf("the stop token %d is the ordinary text %q, so a reply ends wherever the model writes it: correct eos_token_id in generation_config.json", id, text))
 		}
 	}

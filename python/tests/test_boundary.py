@@ -159,12 +159,15 @@ class Boundary(ObjectTest):
             "credit": lambda rollouts, state: keep(state) or [0] * len(rollouts),
         }
 
-    def test_a_state_keeps_a_value_or_warns(self):
+    def test_a_state_keeps_a_value_or_stops(self):
         values = {name: value for name, (value, fate) in VALUES.items() if fate != REFUSED}
         seen = {}
         for key, keeper in self.keepers(values, seen).items():
             seen.clear()
-            self.played(**{key: keeper}, set={"tasks.epochs": 2}, out=key)
+            with self.assertRaisesRegex(JobError, "Store a plain .*state-values"):
+                self.played(**{key: keeper}, set={"tasks.epochs": 2}, out=f"refused-{key}")
+            seen.clear()
+            self.played(**{key: keeper}, set={"tasks.epochs": 2, "warnings.state-values": "show"}, out=key)
             warned = pathlib.Path(key, "warnings.json").read_text()
             self.assertEqual(seen, values)
             for name, value in values.items():

@@ -99,6 +99,7 @@ class Forms(ObjectTest):
         script = [{"prompt": "", "turns": [[reply] for reply in replies or (CALL, "End.")]}]
         pathlib.Path("walk.yaml").write_text(json.dumps(script))
         job = {"policy": {"kind": "scripted", "path": "walk.yaml"}, "search": {"size": 1}, "tasks": ["Go on."]}
+        job["warnings"] = {"task-lost": "ignore"}  # some managers return only the value under test
         with contextlib.redirect_stderr(io.StringIO()), warnings.catch_warnings(action="ignore"):
             self.ran = play(job if "player" in keys else job | {"env": Walk}, quiet=True, **keys)
         self.told = warnings_of(self.ran, "value-converted")

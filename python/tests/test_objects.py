@@ -121,7 +121,7 @@ class SameAsFilesTest(ObjectTest):
 
     def test_a_manager_with_a_trigger_beside_it_and_a_helper_that_reads_the_open_reply(self):
         source = (
-            "from focus_rollouts.context import PromptTokens\ntrigger = PromptTokens(%d)\n"
+            "from focus_rollouts.context import PromptTokens\ntrigger = PromptTokens(%d)\nreads_open_reply = True\n"
             "def tail(c):\n    return c.open_ids[-1:]\n"
             "def compact(c):\n    return [*c.messages, {'role': 'assistant', 'ids': tail(c)}] if tail(c) and not c.folds else None\n"
         )

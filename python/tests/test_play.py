@@ -204,7 +204,7 @@ class PlayTest(unittest.TestCase):
         self.play(context=Short)
         self.assertRegex(self.said.getvalue(), r"Raise max_tokens of the context manager \S*Short \(now 1\)")
 
-    def test_other_values_of_variables_continue_only_a_named_and_unfinished_run(self):
+    def test_other_values_of_variables_continue_a_run_only_on_request(self):
         def with_bonus(bonus):
             return lambda response, answer: score(response, answer) + bonus
 
@@ -213,8 +213,9 @@ class PlayTest(unittest.TestCase):
         self.assertRaisesRegex(
             JobError, "a variable that .* has changed", self.play, reward=with_bonus(1), out="runs/run-2"
         )
-        self.play(reward=with_bonus(2), out="runs/run")
-        self.assertIn("variables that had other values", self.said.getvalue())
+        with self.assertRaisesRegex(JobError, "variables that had other values.*variables-changed"):
+            self.play(reward=with_bonus(2), out="runs/run")
+        self.play(reward=with_bonus(2), out="runs/run", warnings={"variables-changed": "ignore"})
 
     def test_a_refused_job_leaves_no_run(self):
         with self.assertRaisesRegex(JobError, "tasks.count: 9 is too large") as caught:

@@ -44,28 +44,23 @@ func markedJob(t *testing.T) string {
 
 func isMisread(w notice.Warning) bool { return w.Code == notice.AnswerMisread }
 
-func TestAMisreadAnswerStopsOnlyARunThatComparesAllOfIt(t *testing.T) {
+func TestAMisreadAnswerStopsTheJobBeforeItSamples(t *testing.T) {
 	file := markedJob(t)
-	const stops, warns, silent = "stops", "warns", "silent"
-	for set, want := range map[string]string{
-		"reward=exact":                              stops,
-		"parser=hermes":                             stops,
-		"reward=[number, exact]":                    stops,
-		"context={kind: segments, tokens: 2}":       stops,
-		`player={kind: program, command: ["true"]}`: stops,
-		"reward=number":                             warns,
-		"reward={kind: exact, after: is}":           warns,
-		"reward={kind: exact, text: reply}":         warns,
-		"reward=[number, {kind: exact, weight: 0}]": warns,
-		"parser=token_chunk":                        silent,
-		"warnings={answer-misread: ignore}":         silent,
-		"tasks.chat_template_kwargs={plain: true}":  silent,
+	for set, stops := range map[string]bool{
+		"reward=exact":                              true,
+		"reward=number":                             true,
+		"parser=hermes":                             true,
+		"context={kind: segments, tokens: 2}":       true,
+		`player={kind: program, command: ["true"]}`: true,
+		"parser=token_chunk":                        false,
+		"warnings={answer-misread: ignore}":         false,
+		"tasks.chat_template_kwargs={plain: true}":  false,
 	} {
 		t.Run(set, func(t *testing.T) {
 			out := newDir(t)
-			if want != stops {
+			if !stops {
 				sum := ran(t, file, "--out", out, "--set", set)
-				assert.Equal(t, want == warns, slices.ContainsFunc(sum.Notices, isMisread), sum.Warnings)
+				assert.False(t, slices.ContainsFunc(sum.Notices, isMisread), sum.Warnings)
 				return
 			}
 			code, _, errs := focus(t, "run", file, "--out", out, "--set", set)
@@ -77,17 +72,16 @@ func TestAMisreadAnswerStopsOnlyARunThatComparesAllOfIt(t *testing.T) {
 	}
 }
 
-func TestAMisreadAnswerDoesNotStopAResumedRun(t *testing.T) {
+func TestAMisreadAnswerStopsAResumedRunToo(t *testing.T) {
 	file := markedJob(t)
 	first, out := newDir(t), t.TempDir()
-	code, _, errs := focus(t, "run", file, "--out", first, "--resume")
-	require.Equal(t, ExitRefused, code, "without a run in the folder, --resume starts a new one: %s", errs)
 	ran(t, file, "--out", first, "--set", "warnings={answer-misread: ignore}")
 
 	// This is what a process leaves that dies before its first row.
 	require.NoError(t, os.Rename(filepath.Join(first, rundir.RunName), filepath.Join(out, rundir.RunName)))
-	sum := ran(t, file, "--out", out, "--resume")
-	assert.True(t, slices.ContainsFunc(sum.Notices, isMisread), sum.Warnings)
+	code, _, errs := focus(t, "run", file, "--out", out, "--resume")
+	assert.Equal(t, ExitRefused, code)
+	assert.Contains(t, errs, "[answer-misread]")
 }
 
 func TestTheLocalEngineReadsInfinity(t *testing.T) {
@@ -128,8 +122,12 @@ func TestAJobNamesWhatTheDoctorFailsInItsTemplate(t *testing.T) {
 	}
 	// This template shows reasoning without its opener, in whatever form it gets it.
 	broken := thinkingJob(t, "{% if m.reasoning_content %}{{ m.reasoning_content }}</think>{% endif %}{{ m.content | replace('<think>', '') }}")
-	sum := ran(t, broken, "--out", newDir(t))
-	assert.Contains(t, textsOf(sum, notice.TemplateFails), "fails a test of `focus doctor`")
+	out := newDir(t)
+	code, _, errs := focus(t, "run", broken, "--out", out)
+	assert.Equal(t, ExitRefused, code)
+	assert.Contains(t, errs, "fails a test of `focus doctor`")
+	assert.NoDirExists(t, out)
+	ran(t, broken, "--out", out, "--set", "warnings={template-fails: ignore}")
 }
 
 func TestAnUnusableResponseTemplateIsNamed(t *testing.T) {
@@ -146,8 +144,5 @@ func TestAnUnusableResponseTemplateIsNamed(t *testing.T) {
 		code, _, errs := focus(t, "run", tinyJob(t, model), "--out", newDir(t))
 		assert.Equal(t, ExitRefused, code)
 		assert.Contains(t, errs, "response_template in tokenizer_config.json "+want)
-
-		sum := ran(t, tinyJob(t, model), "--out", newDir(t), "--set", "reward=number")
-		assert.Contains(t, textsOf(sum, notice.AnswerMisread), want)
 	}
 }

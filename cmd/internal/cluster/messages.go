@@ -172,6 +172,8 @@ type result struct {
 	Values   []engine.RewardValues
 	Applied  []engine.Applied
 	Failure  *failure
+	// Warnings has the warning of the worker that stops the job, if there is one.
+	Warnings []notice.Warning
 }
 
 // failure is what can be sent of a [rollout.Failure] of the infrastructure.

@@ -82,6 +82,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 	if err := p.checkRows(r.Rows, task); err != nil {
 		return p.refuse(m.worker, task, err)
 	}
+	p.takeWarnings(r.Warnings)
 	p.Log.Import(task.Key(), r.Replies)
 	g := engine.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Count: r.Count, Results: r.Results, FirstValues: r.Values, Failure: r.Failure.restored()}
 	g.Applied = r.Applied

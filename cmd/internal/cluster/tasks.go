@@ -172,6 +172,7 @@ func (t *tasks) Write(g engine.Group) error {
 	if f := g.Failure; f != nil {
 		r.Failure = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Plan.Hiding(ctx)).Scrub(f.Detail), Verdict: blame.Of(f)}
 	}
+	r.Warnings = t.s.job.stoppingWarnings(ctx)
 	if !t.s.welcome.Driven { // the run of a trainer keeps no replies
 		r.Replies = t.log.Export(key)
 	}

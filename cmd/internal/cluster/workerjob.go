@@ -10,6 +10,7 @@ import (
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/fault/notice"
+	"focus/internal/fault/secret"
 )
 
 // workerLogLimit limits the logs of a worker.
@@ -61,4 +62,15 @@ func (a *workerJob) Progress() rundir.Progress {
 func (a *workerJob) warn() {
 	a.Gather()
 	a.Plan.Warnings.Warn(notice.ServerGone, job.GoneWarning(a.Engine.OutageWait))
+}
+
+// stoppingWarnings returns the warning that stops the job, if the worker has given one. It goes with each group,
+// because the owner could write the group before the worker's next report arrives.
+func (a *workerJob) stoppingWarnings(ctx context.Context) []notice.Warning {
+	a.Gather()
+	fatal, ok := errors.AsType[*notice.FatalError](a.Plan.Warnings.Err())
+	if !ok {
+		return nil
+	}
+	return notice.Scrubbed([]notice.Warning{fatal.Warning}, secret.Of(a.Plan.Hiding(ctx)).Scrub)
 }

@@ -37,9 +37,6 @@ type Reward struct {
 	Text string
 	// FindsAnswer says that only a right answer gets a value above 0.
 	FindsAnswer bool
-	// ComparesWhole says that the reward compares the whole answer with the ground truth, so any further
-	// text makes the answer wrong.
-	ComparesWhole bool
 	// NeedsSingle says that the reward works only for rollouts of one reply, because it would take an observation in
 	// its text for the answer.
 	NeedsSingle bool

@@ -2,7 +2,6 @@ package job
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -137,7 +136,6 @@ func (r *running) findings(p rundir.Progress, at stage) (all []notice.Warning) {
 	add := func(code notice.Code, subject, text string) {
 		all = append(all, notice.Warning{Code: code, Subject: subject, Text: text})
 	}
-	add(notice.TaskLost, "", lostTaskWarning(p))
 	for s, t := range r.live.Sources.withCounts(&p.Tally) {
 		add(notice.LimitReached, "nesting "+s.Plan.Source, s.nestingWarning(t))
 	}
@@ -161,13 +159,4 @@ func (r *running) findings(p rundir.Progress, at stage) (all []notice.Warning) {
 	add(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
 	add(notice.AgentsUncertain, "unmatched", p.UnmatchedAgent())
 	return all
-}
-
-// lostTaskWarning returns a warning if a rollout went on without its task. One is enough, because its reward is wrong.
-func lostTaskWarning(p rundir.Progress) string {
-	if p.Notes.LostTask == 0 {
-		return ""
-	}
-	return fmt.Sprintf("in %d rollouts, a context manager has removed the task, so the model went on without it. "+
-		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go", p.Notes.LostTask)
 }

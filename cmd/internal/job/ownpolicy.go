@@ -10,9 +10,6 @@ import (
 // warnOfReplies warns of a policy whose replies lack what the rows need, as one that a user has written in Go can.
 func (r *running) warnOfReplies(group []*dataset.Sample) {
 	channel := r.live.Plan.Warnings
-	if slices.ContainsFunc(group, lacksFinish) {
-		channel.Warn(notice.FinishMissing, "the policy has returned a reply without Completion.Finish, so its tool calls do not run, and it does not count as truncated. Set rollout.FinishStop or rollout.FinishLength")
-	}
 	saysSoItself := slices.ContainsFunc(r.live.Model.Can.Notices, func(w notice.Warning) bool { return w.Code == notice.NotTrainable })
 	if r.Evaluates || saysSoItself || slices.ContainsFunc(group, func(s *dataset.Sample) bool { return s.Valid }) {
 		return
@@ -25,13 +22,4 @@ func (r *running) warnOfReplies(group []*dataset.Sample) {
 			channel.Warn(notice.NotTrainable, "no rollout of a group can be trained, because its replies have no logprobs. A policy in Go must set Completion.Logprobs and LogprobMode")
 		}
 	}
-}
-
-func lacksFinish(s *dataset.Sample) bool {
-	for i := range s.Info.Turns {
-		if t := &s.Info.Turns[i]; t.N > 0 && t.Finish == "" {
-			return true
-		}
-	}
-	return false
 }

@@ -78,16 +78,13 @@ type Plan struct {
 	// list.
 	predecessors []string
 	// fixedVariables says that resuming is refused if the user's Python objects read variables whose values have
-	// changed since the run began. Otherwise such a change gives only a warning.
+	// changed since the run began. Otherwise the job's section `warnings` can accept such a change.
 	fixedVariables bool
 	// rootWeights has the weight of the trees of each source, as far as a run that has begun has fixed it. The key is
 	// the name of the source.
 	rootWeights map[string]rundir.RootWeight
 	// resumed is the folder of the run that is continued, or empty.
 	resumed string
-	// startsRun says that the plan begins a new run. It is false for a resumed run, a worker, a replay, and an
-	// evaluation during a training.
-	startsRun bool
 	// written is the job as the user has it now, as JSON. It differs from the field JSON if a resumed run began with
 	// other values of keys that may change.
 	written []byte

@@ -9,6 +9,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/job/trial"
 	"focus/cmd/internal/program/readback"
+	contexts "focus/context"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/template"
 	"focus/parser"
@@ -17,42 +18,36 @@ import (
 	"focus/rollout"
 )
 
-// readBack warns if the parser of a source misreads a plain answer that is written as the chat template would write it.
-// It refuses a new run in which every such answer would get the reward 0. If answers are read well, it goes on to
-// whole conversations.
-func (ck sourceChecker) readBack(ctx context.Context, s *Source) error {
+// readBack gives a warning that stops the job if the parser of a source misreads a plain answer that is written as the
+// chat template would write it. If answers are read well, it goes on to whole conversations.
+func (ck sourceChecker) readBack(ctx context.Context, s *Source) {
 	m, ok := s.replyReader()
 	if !ok {
-		return nil
+		return
 	}
 	bad := m.Check()
 	if bad == nil {
 		ck.tryTemplate(ctx, s, m)
-		return nil
+		return
 	}
-	builtIn := s.Plan.Config.hasBuiltInParser()
 	// A user's parser may take only a part of a reply on purpose, such as what stands between <answer> tags.
-	if !builtIn && !strings.Contains(bad.Got, readback.Answer) {
-		return nil
+	if !s.Plan.Config.hasBuiltInParser() && !strings.Contains(bad.Got, readback.Answer) {
+		return
 	}
-	whole := slices.IndexFunc(s.Rewards, func(r Reward) bool { return r.ComparesWhole && r.Weight != 0 })
-	// Another player may read the replies in its own way.
-	isCertain := builtIn && whole >= 0 && (s.Plan.Config.usesLoop() || s.Plan.hasProgram())
-	if isCertain && ck.plan.startsRun && !ck.plan.Config.Warnings.Ignores(notice.AnswerMisread) {
-		return fmt.Errorf("parser: %s, so the reward %s would give a right answer 0. %s. If your model does not write these markers, set warnings.%s to ignore",
-			bad, s.Rewards[whole].Name, m.Advice(bad), notice.AnswerMisread)
-	}
-	text := fmt.Sprintf("the parser does not fit the chat template: %s, so a right answer may get 0. %s", bad, m.Advice(bad))
+	text := fmt.Sprintf("the parser does not fit the chat template: %s, so a right answer may get 0. %s. "+
+		"If your model does not write these markers, write `warnings: {answer-misread: ignore}`", bad, m.Advice(bad))
 	ck.plan.Warnings.WarnAbout(notice.AnswerMisread, bad.Got, text)
-	return nil
 }
 
-// tryTemplate warns if one of the conversations of focus doctor fails with the chat template, as the source uses it.
+// tryTemplate gives a warning that stops the job if one of the conversations of focus doctor fails with the chat template, as the source uses it.
 func (ck sourceChecker) tryTemplate(ctx context.Context, s *Source, m readback.Model) {
 	chat, isLocal := m.Can.Template.(*render.Chat)
 	// A user's parser may read replies in another form than the chat template shows.
 	if !isLocal || !s.Plan.Config.hasBuiltInParser() || ck.plan.Config.Warnings.Ignores(notice.TemplateFails) {
 		return
+	}
+	if len(m.Tools) == 0 && s.hasOneReply() && !contexts.Manages(s.agent.Context) {
+		return // the template never shows a reply of the model, and the only one is read well
 	}
 	// A program sends its tools later. Only `tools: text` says that it has some.
 	if s.Plan.hasProgram() && chat.DescribesCalls() {
@@ -64,7 +59,8 @@ func (ck sourceChecker) tryTemplate(ctx context.Context, s *Source, m readback.M
 		m = withTools
 	}
 	if problem := trial.Check(ctx, chat, m.Parser, m.Tools); problem != "" && ctx.Err() == nil {
-		text := fmt.Sprintf("the chat template fails a test of `focus doctor`, so prompts or rewards may be wrong: %.400s%s", problem, m.UnusedResponseTemplate())
+		text := fmt.Sprintf("the chat template fails a test of `focus doctor`, so prompts or rewards may be wrong: %.400s%s. "+
+			"`focus doctor MODEL` tries other settings. If your job has no such conversation, write `warnings: {template-fails: ignore}`", problem, m.UnusedResponseTemplate())
 		ck.plan.Warnings.WarnAbout(notice.TemplateFails, problem, text)
 	}
 }

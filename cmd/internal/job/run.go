@@ -108,9 +108,6 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if complete != nil && !o.Evaluates {
 		return *complete, nil
 	}
-	// An evaluation that borrows its policy belongs to a training, which may have been resumed. So it does not count as
-	// a new run.
-	p.startsRun = p.resumed == "" && p.Policy == nil
 	l, err := p.openUnless(ctx, o.Stop)
 	if err != nil {
 		return sum, err

@@ -116,8 +116,6 @@ func (st *runStore) sameCode(dir string, old rundir.File, now map[string]string)
 		if sum, loaded := now[name]; !loaded || sum == old.Code[name] {
 			continue
 		}
-		// A script may change its variables at any time, for example to follow a schedule. So by default a changed
-		// variable gives only a warning.
 		object, isOfVariables := strings.CutSuffix(name, " (variables)")
 		if !isOfVariables {
 			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
@@ -125,7 +123,14 @@ func (st *runStore) sameCode(dir string, old rundir.File, now map[string]string)
 		if st.plan.fixedVariables {
 			return fmt.Errorf("resume %s: a variable that %s reads %w", dir, object, ErrOtherCode)
 		}
-		st.plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rollouts that it has already keep their rewards", object, dir))
+		text := fmt.Sprintf("%s reads variables that had other values when %s began", object, dir)
+		if old.Driven {
+			// A training may change its variables to follow a schedule, and has used its earlier rollouts already.
+			st.plan.Warnings.WarnEach(notice.ObjectVariables, text+". The rollouts that it has already keep their rewards")
+			continue
+		}
+		st.plan.Warnings.WarnEach(notice.VariablesChanged, fmt.Sprintf("%s, so its rollouts would follow two rules. Restore the values, or pass reuse=%q and a new `out`. "+
+			`If they change no result, pass warnings={"variables-changed": "ignore"}`, text, dir))
 	}
 	return nil
 }

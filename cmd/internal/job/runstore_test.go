@@ -13,7 +13,7 @@ import (
 	"focus/policy"
 )
 
-func TestAStoreRefusesChangedCodeAndWarnsOfChangedVariables(t *testing.T) {
+func TestAStoreRefusesChangedCodeAndChangedVariables(t *testing.T) {
 	st := runStore{plan: parsed(t)}
 	old := rundir.File{Code: map[string]string{"score.py": "a", "score (variables)": "b"}}
 	require.NoError(t, st.sameCode("run", old, old.Code))
@@ -21,8 +21,11 @@ func TestAStoreRefusesChangedCodeAndWarnsOfChangedVariables(t *testing.T) {
 	require.Empty(t, st.plan.Warnings.Texts())
 
 	changed := map[string]string{"score (variables)": "changed"}
-	require.NoError(t, st.sameCode("run", old, changed))
+	require.NoError(t, st.sameCode("run", rundir.File{Code: old.Code, Driven: true}, changed))
 	require.Len(t, st.plan.Warnings.Texts(), 1)
+	require.NoError(t, st.plan.Warnings.Err(), "a training may follow a schedule")
+	require.NoError(t, st.sameCode("run", old, changed))
+	require.ErrorContains(t, st.plan.Warnings.Err(), "[variables-changed]")
 	st.plan.fixedVariables = true
 	require.ErrorIs(t, st.sameCode("run", old, changed), ErrOtherCode)
 }

@@ -222,9 +222,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	l.Parser = cmp.Or(l.Parser, s.Player.Abilities().Parser)
-	if err := l.checker.readBack(ctx, s); err != nil {
-		return err
-	}
+	l.checker.readBack(ctx, s)
 	if err := l.checker.checkGivenTurns(s); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/cmd/internal/engine/teacher"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )
@@ -25,6 +26,21 @@ func (ts *teachers) warn(s *Source) {
 	}
 	if first := ts.described[section.Path()].Version; !self && t.Version() != first {
 		ts.plan.Warnings.WarnEach(notice.TeacherWeights, fmt.Sprintf("%s no longer has the weights %s. The training sequences do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
+	}
+}
+
+// warnOfFormat warns if the teacher under a key of the job writes conversations in another form than the policy.
+func (ts *teachers) warnOfFormat(key string, student, other teacher.Model) {
+	if text := teacher.OtherEnd(student, other); text != "" {
+		// Without `credit: distill`, the teacher's logprobs are only stored, and they are right.
+		code := notice.TeacherFormat
+		if ts.distill.Weight != 0 {
+			code = notice.TeacherEnd
+		}
+		ts.plan.Warnings.WarnEach(code, key+": "+text)
+	}
+	if text := teacher.OtherFormat(student, other); text != "" {
+		ts.plan.Warnings.WarnEach(notice.TeacherFormat, key+": "+text)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"focus/cmd/internal/engine/teacher"
 	"focus/cmd/internal/job/rundir"
-	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -105,9 +104,7 @@ func (ts *teachers) openOne(ctx context.Context, d Deps, p *Plan) (*teacher.Teac
 		}
 		t.PrepareOwn = model.Prepare
 		student := teacher.Model{Policy: ts.student.Policy, Folder: ts.student.Files.Folder}
-		for _, text := range teacher.OtherFormat(student, teacher.Model{Policy: model, Folder: ts.files[key].Folder}) {
-			p.Warnings.WarnEach(notice.TeacherFormat, key+": "+text)
-		}
+		ts.warnOfFormat(key, student, teacher.Model{Policy: model, Folder: ts.files[key].Folder})
 	}
 	return t, nil
 }

@@ -5,12 +5,10 @@ import (
 	"errors"
 
 	"github.com/tidwall/gjson"
-	"slices"
 
 	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
-	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -48,7 +46,7 @@ func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed,
 	if err != nil {
 		return err
 	}
-	s = recyclingSink{unusedRewardSink{refusingSink{s, r.live.Plan.Warnings, r.live.Sources}, r.live.Sources}}
+	s = recyclingSink{unusedRewardSink{refusingSink{s, r.live}, r.live.Sources}}
 	err = r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
 	if broken, ok := errors.AsType[*engine.BrokenError](err); ok {
 		return broken // without the words about writing a group
@@ -106,22 +104,12 @@ func (s recyclingSink) Write(g engine.Group) error {
 // refusingSink takes no group after a warning that stops the job, because that group may be the wrong one.
 type refusingSink struct {
 	engine.Sink
-	warnings *notice.Channel
-	sources  Sources
+	live *Live
 }
 
 func (s refusingSink) Write(g engine.Group) error {
-	s.warnings.WarnAbout(notice.ProgramAgents, "misnamed", g.Count.MisnamedAgent())
-	// An environment keeps its warnings until the job asks for them, and the next report would come too late.
-	for _, source := range s.sources {
-		if source.Env == nil {
-			continue
-		}
-		if notices := source.Env.Abilities().Notices; notices != nil {
-			s.warnings.Add(slices.DeleteFunc(slices.Clone(notices()), func(w notice.Warning) bool { return !s.warnings.StopsAt(w.Code) })...)
-		}
-	}
-	if err := s.warnings.Err(); err != nil {
+	s.live.warnOfGroup(g)
+	if err := s.live.Plan.Warnings.Err(); err != nil {
 		return err
 	}
 	return s.Sink.Write(g)

@@ -40,9 +40,20 @@ func (p *Player) outputOf(ctx context.Context, t *execution, end exit) string {
 	// A secret can look like an answer. With the password "1", the answer 1 is masked too, and gets the reward 0.
 	lastLine := text[strings.LastIndex(strings.TrimSpace(text), "\n")+1:]
 	if end.failure == "" && strings.Contains(lastLine, secret.Mask) && len(p.config.Variables) > 0 {
-		p.job.warn(notice.SecretInOutput, fmt.Sprintf("task %s: the program's output ends with a line that has %s. Rewards get that in the place of a secret of player.variables, so no secret may look like an answer", t.task.ID, secret.Mask))
+		p.warnOfMask(ctx, t)
 	}
 	return text
+}
+
+// warnOfMask warns that the answer of a program has a masked secret. That stops the job only if the task has the secret
+// too, so a model that prints a real key stops nothing.
+func (p *Player) warnOfMask(ctx context.Context, t *execution) {
+	code := notice.SecretInOutput
+	if given := string(t.task.Truth) + string(t.task.Row); p.secretMasker(ctx, t)(given) != given {
+		code = notice.SecretInAnswer
+	}
+	p.job.warn(code, fmt.Sprintf("task %s: the program's output ends with a line that has %s. Rewards get that in the place of a secret of player.variables, "+
+		"so no secret may look like an answer. Use a longer secret, or give a value that is no secret another name", t.task.ID, secret.Mask))
 }
 
 // exit describes how a command has ended, from its exit code and from what it has printed.

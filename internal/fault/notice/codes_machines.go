@@ -3,13 +3,13 @@ package notice
 // The codes of models, servers, sandboxes, workers and the files of a run.
 var (
 	ModelFolder = define("model-folder",
-		"The model's folder lacks a chat template, has a wrong stop token, or has a slow tokenizer.",
-		"Use the model's own files. `focus doctor MODEL` shows which files focus reads.")
+		"The model's folder lacks a chat template, or its stop token is ordinary text.",
+		"Use the model's own files, or set `policy.template: chatml` if the model reads ChatML. `focus doctor MODEL` shows which files focus reads.").stops()
 	CacheUnchecked = define("cache-unchecked",
 		"The hub gave no list of files, so focus cannot know whether the cache has the whole model or dataset.",
 		"Run the job once where the hub can be reached, or name a folder on the disk.")
 	PolicyOwn = define("policy-warning",
-		"A policy that was added to focus in Go has given its own warning.",
+		"The model's tokenizer is slow or lacks a stop token, or a policy in Go has given its own warning.",
 		"Follow the text of the warning.")
 	ServerGone = define("server-gone",
 		"A server is down or overloaded, and the job waits for it.",
@@ -36,8 +36,8 @@ var (
 		"An update has changed no checksum of a server, so it may not have arrived.",
 		"Check the learning rate and the gradient, and look for the update in the server's log.")
 	WeightsDiffer = define("weights-differ",
-		"Two servers or ranks have different checksums after an update.",
-		"Start all servers with the same flags, and load the weights again.")
+		"Two servers have different checksums after an update, so one may sample with wrong weights.",
+		"Start all servers with the same flags, and load the weights again. If they differ on purpose, write `warnings: {weights-differ: ignore}`.").stops()
 	WeightsMoved = define("weights-moved",
 		"An update has moved the logprobs much further than a training step does.",
 		"Check the learning rate, and that the server's quantisation fits the weights. If the new weights are many steps ahead of the old ones, ignore this warning.")

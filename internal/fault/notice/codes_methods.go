@@ -3,11 +3,11 @@ package notice
 // The codes about methods in Python, and about the runs that play returns.
 var (
 	MethodGuessed = define("method-guessed",
-		"focus has guessed from the code of a context manager or a search how to call it, and the guess can change training sequences.",
-		"Add the declaration that the warning names.")
+		"The code of a context manager does not declare how to call it, and a guess would change training sequences.",
+		"Add the declaration, or change the name, as the error says.").stops()
 	StateValues = define("state-values",
 		"The state of a context manager, a search or an estimator has a value whose class is not stored, such as a `Counter` or a member of an enum.",
-		"Store the plain value, as in `dict(counts)`, and convert it where you read it.")
+		"Store the plain value, as in `dict(counts)`, and convert it where you read it.").stops()
 	MethodIgnored = define("method-ignored",
 		"A part of a context manager or a search has no effect, or its effect is probably not what you meant.",
 		"Change what the warning names. If the code is as you want it, ignore this warning.")

@@ -37,7 +37,7 @@ var (
 		"If the error means that a service is down, name it in `outages`. If it is a bug, fix the tool.").atMost(12) // the model can cause any number of kinds of errors
 	ToolState = define("tool-state",
 		"A tool in Go has changed its state in place, although the branches of a tree share it. Or it has returned an `Effect` whose `State` is zero.",
-		"Return the next state as `Effect.State`, and copy a map, a slice or the target of a pointer before you change it. If the tool only fills a cache, or means to clear the state, ignore this warning.")
+		"Return the next state as `Effect.State`, and copy a map, a slice or the target of a pointer before you change it. If the tool only fills a cache, or means to clear the state, write `warnings: {tool-state: ignore}`.").stops()
 	ToolUntyped = define("tool-untyped",
 		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model. Or its hint cannot be read.",
 		"Install pydantic 2, and give the tool or its class the attribute `typed_arguments`. Import the type outside of `TYPE_CHECKING`.")
@@ -90,8 +90,11 @@ var (
 		"Your script has passed tasks or `args` as Python values, and your code gets one of them with another type.",
 		"Convert the value in your script, or check that your code expects this form.")
 	ObjectVariables = define("object-variables",
-		"A Python object reads variables that had other values when the run began.",
-		"If the earlier rollouts must get the new values too, start a new run.")
+		"A Python object reads variables that had other values when the training began.",
+		"Nothing, if they follow a schedule. The earlier rollouts keep their rewards.")
+	VariablesChanged = define("variables-changed",
+		"A Python object reads variables that had other values when the unfinished run began, so its rollouts would follow two rules.",
+		"Restore the values, or start a new run that reuses the replies.").stops()
 	CreditBroke = define("credit-broke",
 		"An advantage estimator in Python has raised an error, taken too long or returned no usable numbers, so its group cannot be trained.",
 		"Let the code cope with any group, also with one rollout or equal rewards. Then run the job again with `--reuse`. To leave such groups out, write `warnings: {credit-broke: show}`.").stops()
@@ -142,5 +145,8 @@ var (
 		"Change the request as the error says.")
 	SecretInOutput = define("secret-in-output",
 		"The output of the program has a secret, so rewards get a mask in its place.",
-		"Do not print secrets. Give a value that is no secret another name in `player.variables`.")
+		"Do not print secrets.")
+	SecretInAnswer = define("secret-in-answer",
+		"The program's answer has a secret that the task has too. Rewards would get a mask in place of a right answer.",
+		"Use a longer secret, or give a value that is no secret another name in `player.variables`.").stops()
 )

@@ -58,7 +58,7 @@ var (
 		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says. Unless `agent.max_fold_failures` ends it, a rollout goes on unfolded after unusable notes while its context has room.")
 	TaskLost = define("task-lost",
 		"A context manager has returned a conversation that has no phrase of the task's user messages.",
-		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model should go on without the task, ignore the warning.")
+		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model should go on without the task, write `warnings: {task-lost: ignore}`.").stops()
 	FoldCut = define("fold-cut",
 		"A limit ended more than a tenth of the rollouts at a fold. It truncated the notes, or what stays after the fold fills the model's window.",
 		"Change the setting that the warning names. Notes are truncated by `max_reply_tokens` in `context`, by `max_tokens` of `c.ask`, or by `agent.max_rollout_tokens`. A shorter request for notes, or a model with a larger window, can help too. `credit.overlong` says how these rollouts are trained.")
@@ -69,11 +69,11 @@ var (
 		"An asynchronous trainer drops stale groups, and these are clearly longer than the groups that it trains.",
 		"Let the trainer wait for stale groups, or allow more staleness.")
 	AnswerMisread = define("answer-misread",
-		"The parser does not return the plain answer from a reply that the model's chat template has written, so a right answer may get 0. A new run with the reward `exact` does not start.",
-		"Set `parser` or `policy.response_template` as the warning says. If your model does not write these markers, ignore this warning, and the run starts.")
+		"The parser does not return the plain answer from a reply that the model's chat template has written, so a right answer may get 0.",
+		"Set `parser` or `policy.response_template` as the error says. If your model does not write these markers, write `warnings: {answer-misread: ignore}`.").stops()
 	TemplateFails = define("template-fails",
 		"A short conversation of `focus doctor` fails with the job's chat template, parser and `policy.tools`.",
-		"Run `focus doctor MODEL`, which tries other settings. If none works, use another chat template.")
+		"Run `focus doctor MODEL`, which tries other settings. If none works, use another chat template.").stops()
 	ColumnsRepeat = define("columns-repeat",
 		"Each training sequence repeats the large columns of its task, such as a document. In one group, these copies exceed 1 MiB and are most of the bytes.",
 		"Set `output.large_columns: once` in a new run. `--reuse` keeps the replies of this one.")
@@ -90,8 +90,8 @@ var (
 		"The policy gives no exact token ids or no logprobs, so its rollouts cannot be trained on.",
 		"To train, use `policy: {kind: server}`. A policy in Go must set `Exact` and `Logprobs` in each `Completion`.")
 	FinishMissing = define("finish-missing",
-		"A policy in Go has not said why a reply ended, so the tool calls of that reply do not run.",
-		"Set `Finish` in each `Completion`. `policytest.Run` checks all its fields.")
+		"A policy in Go has not said why a reply ended, so the tool calls of that reply cannot run.",
+		"Set `Finish` in each `Completion`. `policytest.Run` checks all its fields.").stops()
 	MistakeUnknown = define("mistake-unknown",
 		"Nobody has named the turn of the mistake in a failed rollout.",
 		"Let the environment or the reward name the turn, or add `judge: {url: …}` to the section `search` or `credit` that needs the turn; see `focus help reference/trees`.")
@@ -111,8 +111,8 @@ var (
 		"No tree had as many trained rollouts as its search has planned. All weights are then too large or too small by one factor.",
 		"Declare `planned_rollouts` beside a search in Python, or set `PlannedRollouts` of a strategy in Go. Make a built-in search smaller.")
 	SearchCut = define("search-cut",
-		"The default budget has ended a search in Python before it returned. The tree so far is written.",
-		"Set `search.budget`.")
+		"The default budget has ended your own search before it returned.",
+		"Set `search.budget`, or `Func.Budget` in Go.").stops()
 	BranchDropped = define("branch-dropped",
 		"A branch of an agent program did not reproduce its parent, so it is dropped.",
 		"Make the program send the same requests after the same replies.")
@@ -131,6 +131,9 @@ var (
 	TeacherFormat = define("teacher-format",
 		"The teacher has another chat template or end token than the policy.",
 		"Use a teacher of the same family of models.")
+	TeacherEnd = define("teacher-end",
+		"The teacher ends a reply with another token than the policy, so `credit: distill` can teach the policy not to stop.",
+		"Use a teacher with the policy's end token.").stops()
 	TeacherWindow = define("teacher-window",
 		"Some rollouts do not fit into the teacher's context length, and are not trained.",
 		"Give the teacher a larger context length, or lower `policy.max_window` or the limits of the rollouts.")
@@ -139,7 +142,7 @@ var (
 		"Give the teacher servers of its own that get no updates, and list each in `urls`.")
 	TeacherTemperature = define("teacher-temperature",
 		"The policy's logprobs have another temperature than the teacher's.",
-		"Set `sampling.temperature` to 1.")
+		"Set `sampling.temperature` to 1.").stops()
 	EvalTasks = define("eval-tasks",
 		"An evaluation runs only a part of the tasks, repeats problems, or uses tasks that the model may be trained on.",
 		"Evaluate on other tasks with `job.evaluate(tasks)` or `--set tasks=FILE`. Choose their number with `count` or `--count`.")

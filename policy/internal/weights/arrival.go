@@ -153,15 +153,22 @@ func (r *replica) checkAgainstPeers(all []weightsCopy) error {
 	return nil
 }
 
-// warnOfDifferences warns if two copies of the weights have different checksums. That is no error, because other number
-// types or kernels store the same weights with other bytes.
+// warnOfDifferences warns if two copies of the weights have different checksums. Between the same ranks of two servers,
+// that stops the job. The user can accept it, because other number types or kernels store the same weights with other
+// bytes. Other ranks may hold other experts of the model, so their difference proves nothing.
 func (u *Update) warnOfDifferences(copies []weightsCopy) {
 	for i, a := range copies {
 		for _, b := range copies[:i] {
-			if n := a.after.differences(b.after); n > 0 && a.after.sameShards(b.after) {
-				u.warn(notice.WeightsDiffer, "", fmt.Sprintf("after the update, a rank of %s and one of %s differ in %d of %d checksums. "+
-					"If they have the same flags and GPUs, one of them has wrong weights", b.replica.conn.Name, a.replica.conn.Name, n, len(a.after)))
-				return
+			n := a.after.differences(b.after)
+			if n == 0 || !a.after.sameShards(b.after) {
+				continue
+			}
+			text := fmt.Sprintf("after the update, a rank of %s and one of %s differ in %d of %d checksums. "+
+				"If they have the same flags and GPUs, one of them has wrong weights", b.replica.conn.Name, a.replica.conn.Name, n, len(a.after))
+			if a.rank == b.rank {
+				u.warn(notice.WeightsDiffer, "", text+". If they differ on purpose, write `warnings: {weights-differ: ignore}`")
+			} else {
+				u.warn(notice.WeightsUnchecked, "ranks", text)
 			}
 		}
 	}

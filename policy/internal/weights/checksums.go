@@ -125,7 +125,9 @@ func (c checksums) unlikeOtherLayers(digests map[string]checkpoint.Digest) (tens
 // weightsCopy has the checksums of one copy of a server's weights before and after an update. before is nil if it is
 // not known.
 type weightsCopy struct {
-	replica       *replica
+	replica *replica
+	// rank is the position of the copy among those of its replica.
+	rank          int
 	before, after checksums
 }
 
@@ -135,7 +137,7 @@ func (c weightsCopy) unchanged() bool { return maps.Equal(c.before, c.after) }
 func copiesOf(all ...*replica) (copies []weightsCopy) {
 	for _, r := range withoutError(all) {
 		for i, after := range r.sumsAfter {
-			c := weightsCopy{replica: r, after: after}
+			c := weightsCopy{replica: r, rank: i, after: after}
 			if i < len(r.sumsBefore) && after.sameShards(r.sumsBefore[i]) {
 				c.before = r.sumsBefore[i]
 			}

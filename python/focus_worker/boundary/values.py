@@ -68,8 +68,10 @@ class StoredState:
         return self.as_json(key)
 
     def note_change(self, value: object, becomes: type) -> None:
-        """Adds a warning if the next call gets a value as another type than it has."""
+        """Adds a text, which stops the job, if the next call gets a value as another type than it has."""
         kind = type(value)
         # The result of c.ask is meant to be kept as a text.
         if kind is not becomes and not kind.__module__.startswith("focus_rollouts."):
-            self.changes.add(f"the next call gets each {kind.__name__} in the state as a plain {becomes.__name__}")
+            own, stored = kind.__name__, becomes.__name__
+            advice = f"Store a plain {stored}, and convert it where you read it"
+            self.changes.add(f"the next call gets each {own} in the state as a plain {stored}. {advice}")

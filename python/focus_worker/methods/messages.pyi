@@ -219,6 +219,7 @@ class ManagerDefinition(TypedDict):
     final_answer: NotRequired[bool]
     declared: NotRequired[bool]
     surprises: NotRequired[Sequence[str] | None]
+    guesses: NotRequired[Sequence[str] | None]
     hooks: NotRequired[ManagerHooks]
     built_in: NotRequired[str]
     extends: NotRequired[str]

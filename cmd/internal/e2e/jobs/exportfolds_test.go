@@ -64,9 +64,9 @@ func TestReadersOfARunKnowTheFoldsOfPythonManagers(t *testing.T) {
 		{"rival notes", "len(c.messages) == 1", ask + "); " + edit, "noted a;b;1 a;b;2 a;b;H", "noted"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			manager := textFile(t, "manager.py", fmt.Sprintf("async def compact(c):\n    if %s:\n        %s\n", c.when, c.does))
+			manager := textFile(t, "manager.py", fmt.Sprintf("reads_open_reply = True\nasync def compact(c):\n    if %s:\n        %s\n", c.when, c.does))
 			file := jobFile(t, fmt.Sprintf(`{tasks: %q, env: {kind: python, path: %q}, reward: exact, policy: spells, search: {size: 7},
-				python: {workers: 1}, agent: {max_steps: 20}, context: [{kind: segments, tokens: 32, stop: [";"]}, %q]}`,
+				warnings: {task-lost: ignore}, python: {workers: 1}, agent: {max_steps: 20}, context: [{kind: segments, tokens: 32, stop: [";"]}, %q]}`,
 				textFile(t, "tasks.jsonl", `{"id": "t", "prompt": "Play.", "answer": "a;b;H"}`), textFile(t, "game.py", threeTurns), manager))
 			var out, errs bytes.Buffer
 			dir := newDir(t)

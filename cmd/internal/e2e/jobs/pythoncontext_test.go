@@ -25,6 +25,7 @@ def mask(c, keep):
 
 def forget(c):
     return c.messages + [{"ids": c.open_ids[-1:]}]
+forget.reads_open_reply = True
 `
 
 func withPythonManagers(t *testing.T) {

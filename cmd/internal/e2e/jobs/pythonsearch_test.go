@@ -201,8 +201,10 @@ func TestPythonSearchKeepsItsBudget(t *testing.T) {
 	const one = "tasks={path: tasks.jsonl, count: 1}"
 	require.Equal(t, 7, s.play(one, "search.budget.leaves=7").Finished)
 	require.NotContains(t, strings.Join(s.warned, " "), "default budget")
-	require.Equal(t, 256, s.play(one, "search.budget.tool_calls=5").Finished)
-	require.Contains(t, strings.Join(s.warned, " "), "default budget")
+	stopped, err := s.try(one, "search.budget.tool_calls=5")
+	require.ErrorContains(t, err, "the default budget of 256 leaves")
+	require.Zero(t, stopped.Groups)
+	require.Equal(t, 256, s.play(one, "search.budget.tool_calls=5", "warnings={search-cut: ignore}").Finished)
 	require.EqualValues(t, 2*12, s.play(one, "search.budget.leaves=2", "search.args.steps=1", "agent.final_answer=false").Turns)
 }
 

@@ -37,10 +37,11 @@ func TestAFolderWithoutTemplateIsNamed(t *testing.T) {
 	job := func(template string) string {
 		return jobFile(t, "tasks: {count: 1}\nenv: {kind: countdown}\npolicy: {kind: tinylm, model: "+model+", template: "+template+"}\nagent: {max_tokens: 8}\n")
 	}
-	code, out, errs := focus(t, "run", "--quiet", job("auto"), "--out", newDir(t))
-	require.Equal(t, cmd.ExitDone, code, errs)
-	require.Contains(t, errs, "warning: the model's folder has no chat template")
-	require.Contains(t, out, "model-folder")
+	out := newDir(t)
+	code, _, errs := focus(t, "run", "--quiet", job("auto"), "--out", out)
+	require.Equal(t, cmd.ExitRefused, code, errs)
+	require.Regexp(t, `the model's folder has no chat template.*\[model-folder\]`, errs)
+	require.NoDirExists(t, out)
 	code, _, errs = focus(t, "run", "--quiet", job("chatml"), "--out", newDir(t))
 	require.Equal(t, cmd.ExitDone, code, errs)
 	require.NotContains(t, errs, "chat template")

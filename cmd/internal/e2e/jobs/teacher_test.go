@@ -298,16 +298,18 @@ func TestWarningWhenATeacherGetsOtherWeights(t *testing.T) {
 	assert.Contains(t, errs, "teacher no longer has the weights first")
 }
 
-// The warning must come exactly if a teacher with the weights of the policy gives advantages.
-func TestWarningOfDistillAtAnotherTemperature(t *testing.T) {
+// The job must stop exactly if a teacher with the weights of the policy gives advantages.
+func TestDistillAtAnotherTemperatureIsRefused(t *testing.T) {
 	slowtest.Mark(t)
 	file := taughtJob(t, "tinylm")
 	for _, set := range [][2]string{{"1", "processed"}, {"2", "processed"}, {"2", "raw"}} {
 		dir := newDir(t)
-		code, _, errs := focus(t, "run", file, "--out", dir, "--set", "sampling.temperature="+set[0], "--set", "policy.logprobs="+set[1])
-		require.Equal(t, cmd.ExitDone, code, errs)
+		args := []string{file, "--set", "sampling.temperature=" + set[0], "--set", "policy.logprobs=" + set[1]}
+		ran(t, append(args, "--out", dir, "--set", "warnings={teacher-temperature: ignore}")...)
+		code, _, errs := focus(t, append([]string{"run", "--out", newDir(t)}, args...)...)
 		moves := slices.ContainsFunc(samplesIn(t, dir), func(s *dataset.Sample) bool { return max(slices.Max(s.Advantages), -slices.Min(s.Advantages)) > 0.01 })
 		assert.Equal(t, moves, strings.Contains(errs, "Set `sampling.temperature: 1`"), set)
+		assert.Equal(t, moves, code == cmd.ExitRefused, set)
 	}
 }
 

@@ -79,7 +79,7 @@ func TestWarningsOfATeachersFormat(t *testing.T) {
 				require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600))
 			}
 			code, _, errs := focus(t, "run", taughtJob(t, "{kind: tinylm, model: "+folder+"}"), "--out", newDir(t), "--set", "tasks.count=1")
-			require.Equal(t, cmd.ExitDone, code, errs)
+			require.Equal(t, map[bool]int{false: cmd.ExitDone, true: cmd.ExitRefused}[c.end], code, errs)
 			assert.Equal(t, c.end, strings.Contains(errs, end), errs)
 			assert.Equal(t, c.template, strings.Contains(errs, template), errs)
 		})

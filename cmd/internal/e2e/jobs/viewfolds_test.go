@@ -58,6 +58,7 @@ func TestTheViewerTakesNoQuestionForAReplacedMessage(t *testing.T) {
 	j := cmd.Job{Agent: agent.Config{Policy: model, MaxSteps: 99}, Log: io.Discard, Keys: `
 tasks: {count: 1}
 env: asks.py
+warnings: {task-lost: ignore}
 python: {workers: 1}
 search: {kind: group, size: 1}
 context: [{kind: segments, tokens: 3}, {path: asks.py, name: drop}, asks.py]`}

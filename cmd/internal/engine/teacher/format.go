@@ -18,13 +18,19 @@ type Model struct {
 	Folder string
 }
 
-// OtherFormat returns warnings if the teacher was not trained on the format of the rows. It reads the policy's
-// ids, whatever its own template would write.
-func OtherFormat(student, teacher Model) (warnings []string) {
-	if ours, theirs := otherEnd(student, teacher); ours != "" {
-		warnings = append(warnings, fmt.Sprintf("its end token is %s, and the policy's is %s. If it finds that one unlikely, "+
-			"`credit: distill` teaches the policy not to stop: use a teacher with the policy's end token", theirs, ours))
+// OtherEnd returns a warning if the teacher ends a reply with another token than the policy, and else an empty text.
+func OtherEnd(student, teacher Model) string {
+	ours, theirs := endTokens(student, teacher)
+	if ours == "" {
+		return ""
 	}
+	return fmt.Sprintf("its end token is %s, and the policy's is %s. If it finds that one unlikely, "+
+		"`credit: distill` teaches the policy not to stop: use a teacher with the policy's end token", theirs, ours)
+}
+
+// OtherFormat returns a warning if the teacher was not trained on the format of the rows, and else an empty text. It
+// reads the policy's token ids, whatever its own chat template would write.
+func OtherFormat(student, teacher Model) string {
 	for _, c := range examples() {
 		ours, err := student.Prepare(c.messages, c.tools)
 		if err != nil {
@@ -32,10 +38,10 @@ func OtherFormat(student, teacher Model) (warnings []string) {
 		}
 		theirs, err := teacher.Prepare(c.messages, c.tools)
 		if err != nil || !slices.Equal(ours.Tokens.From(0), theirs.Tokens.From(0)) {
-			return append(warnings, fmt.Sprintf("its chat template writes %s in another way than the policy's, so it scores a format that it may not know", c.name))
+			return fmt.Sprintf("its chat template writes %s in another way than the policy's, so it scores a format that it may not know", c.name)
 		}
 	}
-	return warnings
+	return ""
 }
 
 // example is a short conversation that shows a part of a template.
@@ -55,8 +61,8 @@ func examples() []example {
 	}
 }
 
-// otherEnd returns the tokens with which the two end a reply. They are empty if the teacher knows the policy's.
-func otherEnd(student, teacher Model) (ours, theirs string) {
+// endTokens returns the tokens with which the two end a reply. They are empty if the teacher knows the policy's.
+func endTokens(student, teacher Model) (ours, theirs string) {
 	can := student.Abilities()
 	stops := teacher.Abilities().StopIDs
 	if len(can.StopIDs) == 0 || len(stops) == 0 || can.Decode == nil {

@@ -56,16 +56,9 @@ func registerReward[C any](r *job.Registry, kind job.Kind, build func(job.Deps, 
 		built.NoTokens = built.NoTokens && c.Text != engine.TextPromptAndReply
 		return job.Reward{
 			Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: kind.Answer != job.NoAnswerSearch,
-			NeedsSingle: c.Text == engine.TextReply && kind.Answer.Guesses(), ComparesWhole: comparesWhole(kind, c.Own, c.Text),
+			NeedsSingle: c.Text == engine.TextReply && kind.Answer.Guesses(),
 		}, nil
 	})
-}
-
-// comparesWhole reports whether a built-in reward compares all that the parser returns as the answer.
-func comparesWhole(kind job.Kind, keys any, text string) bool {
-	exact, isExact := keys.(reward.ExactConfig)
-	isBuiltIn := kind.Needs != nil
-	return isBuiltIn && isExact && exact.After == "" && text != engine.TextReply
 }
 
 // checkText refuses a key `text` that has no meaning for a reward.

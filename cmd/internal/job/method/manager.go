@@ -56,7 +56,9 @@ type definition struct {
 	// for each part of the file that may not do what the user meant.
 	Declared  bool
 	Surprises []string
-	Hooks     hooks
+	// Guesses has a warning for each name that can mean two things, of which one changes what the model gets.
+	Guesses []string
+	Hooks   hooks
 	// BuiltIn is the JSON of the built-in manager that the file has made, if any. All other fields are then empty.
 	BuiltIn string `json:"built_in"`
 	// Extends is the JSON of the built-in manager from which the user's class derives, if any. HasTrigger says that the
@@ -127,6 +129,9 @@ func (j *Job) NewManager(ctx context.Context, c ManagerConfig, trigger contexts.
 	}
 	for _, text := range m.defined.Surprises {
 		m.warn(notice.MethodIgnored, text)
+	}
+	for _, text := range m.defined.Guesses {
+		m.warn(notice.MethodGuessed, text)
 	}
 	if m.defined.MaxTokens > 0 {
 		m.say(fmt.Sprintf("its max_tokens limits each reply to %d tokens", m.defined.MaxTokens))

@@ -15,8 +15,8 @@ func managersIn(list contexts.Manager) (all []*manager) {
 	return all
 }
 
-// WarnOfOpenReplies warns about each Python manager that reads the unfinished reply, if the job has no segments or if
-// focus has only guessed from the code that the manager reads it.
+// WarnOfOpenReplies warns about each Python manager that reads the unfinished reply, if the job has no segments. If
+// it has some, and only the code suggests that the manager reads the reply, the warning stops the job.
 func WarnOfOpenReplies(list contexts.Manager) {
 	_, hasSegments := contexts.SegmentationOf(list)
 	for _, m := range managersIn(list) {
@@ -26,8 +26,8 @@ func WarnOfOpenReplies(list contexts.Manager) {
 			m.warn(notice.MethodIgnored, "c.open_ids and c.open_text are always empty, because the job does not cut its replies. "+
 				"Add {kind: segments, tokens: N} to the list `context`")
 		case !m.defined.Declared:
-			m.warn(notice.MethodGuessed, "`compact` is also called between segments, because its code names `open_ids` or `open_text`. "+
-				"Declare that with `reads_open_reply = True` beside it, or prevent it with False")
+			m.warn(notice.MethodGuessed, "the code names `open_ids` or `open_text`, and does not say whether `compact` is also called between segments. "+
+				"Write `reads_open_reply = True` beside it, or False to have it called only between replies")
 		}
 	}
 }

@@ -264,7 +264,7 @@ func (p *planner) release(unheld []search.NodeID) {
 func (p *planner) Finish() {
 	p.dialogue.keep()
 	if p.hasUnscored && !p.ReadOutcomes() && !p.reads.Declared {
-		p.warn(notice.MethodGuessed, "node.failed also tells of a reward that has broken, because the code names `reward`. "+
+		p.warn(notice.MethodIgnored, "node.failed also tells of a reward that has broken, because the code names `reward`. "+
 			"Declare that with `reads_rewards = True` beside the search, or prevent it with False")
 	}
 	if !p.hasReturned {

@@ -49,7 +49,7 @@ from .managers import (
     wants_final_answer,
 )
 from .operations import Operation, operations_of
-from .surprises import surprises
+from .surprises import guesses, surprises
 
 if TYPE_CHECKING:
     from ...runtime.frames import Frame
@@ -102,6 +102,7 @@ class Adapter:
             "in_reply": bool(self.compact) and in_reply,
             "declared": declared is not None,
             "surprises": list(surprises(owner, self.compact)),
+            "guesses": list(guesses(owner)),
             "max_tokens": token_limit(settings),
             "final_answer": wants_final_answer(settings),
         }

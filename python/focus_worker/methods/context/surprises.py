@@ -1,4 +1,4 @@
-"""Finds the parts of a context manager that have no effect, or an unexpected one. It only warns."""
+"""Finds the parts of a context manager that have no effect, or an unexpected one."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def surprises(owner: object, compact: Callable[..., object]) -> Iterator[str]:
-    """Yields a warning for each part of a manager that has no effect or an unexpected one.
+    """Yields a warning for each part of a manager that has no effect.
 
     `owner` is None for a function.
     """
@@ -33,26 +33,38 @@ def surprises(owner: object, compact: Callable[..., object]) -> Iterator[str]:
     tools = tool_names(type(owner))
     # A method or attribute that the class uses itself is one of the user's helpers, and needs no warning.
     used = read_from_self(methods.values())
-    helpers = read_from_self(method for name, method in methods.items() if name not in tools)
     for name, method in methods.items():
-        if name in tools and (name in helpers or name == "should_compact"):
-            yield f"the model gets `{name}` as a tool, because it has a docstring. If it is a helper, name it `_{name}`"
-        elif name in (*tools, *used, *called) or name.startswith("_"):
+        if name in (*tools, *used, *called) or name.startswith("_"):
             continue
-        elif name in (*GO_ONLY, *HOOKS):
+        if name in (*GO_ONLY, *HOOKS):
             yield never_called(name)
         elif signature_of(method).parameters.keys() & {"c", "compaction"}:
             yield f"`{name}` is no tool, because it has no docstring: give it one, or name it `_{name}`"
     yield from of_settings(owner, used)
 
 
+def guesses(owner: object) -> Iterator[str]:
+    """Yields a text for each name of a manager that may be its own, and would change what the model gets or writes."""
+    if owner is None:
+        return
+    methods = dict(inspect.getmembers(type(owner), inspect.isfunction))
+    tools = tool_names(type(owner))
+    helpers = read_from_self(method for name, method in methods.items() if name not in tools)
+    for name in tools:
+        if name in helpers or name == "should_compact":
+            yield (
+                f"the model gets `{name}` as a tool, because it has a docstring. If it is a helper, name it `_{name}`. "
+                "If it is both, move its code into such a helper"
+            )
+    if isinstance(owner, ContextManager) and owner.max_tokens and "max_tokens" in read_from_self(methods.values()):
+        yield (
+            f"`max_tokens` of a ContextManager also cuts each reply of the model at {owner.max_tokens} tokens. "
+            "Rename the attribute, and set agent.max_tokens if you want that limit"
+        )
+
+
 def of_settings(owner: object, used: set[str]) -> Iterator[str]:
     if isinstance(owner, ContextManager):
-        if owner.max_tokens and "max_tokens" in used:
-            yield (
-                f"`max_tokens` of a ContextManager also cuts each reply of the model at {owner.max_tokens} tokens. "
-                "Rename the attribute, and set agent.max_tokens if you want that limit"
-            )
         base = base_of(owner) if isinstance(owner, BuiltIn) else ContextManager
         for name in ("action", "manages_context"):
             value = inspect.getattr_static(owner, name)

@@ -1,0 +1,35 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/engine"
+	"focus/dataset"
+	"focus/internal/fault/notice"
+)
+
+// warnOfGroup gives the warnings that can show a finished group to be wrong. It runs before the group is written,
+// because the next report of the run would come too late to stop it.
+func (l *Live) warnOfGroup(g engine.Group) {
+	l.Gather()
+	channel := l.Plan.Warnings
+	if slices.ContainsFunc(g.Rows.Samples, lacksFinish) {
+		channel.Warn(notice.FinishMissing, "the policy has returned a reply without Completion.Finish, so its tool calls cannot run, and focus cannot tell whether it is truncated. "+
+			"Set rollout.FinishStop or rollout.FinishLength")
+	}
+	channel.WarnAbout(notice.ProgramAgents, "misnamed", g.Count.MisnamedAgent())
+	if g.Count.Notes.LostTask > 0 {
+		channel.Warn(notice.TaskLost, fmt.Sprintf("task %s: a context manager has removed the task, so the model went on without it. "+
+			"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model needs no task there, write `warnings: {task-lost: ignore}`", g.Task.ID))
+	}
+}
+
+func lacksFinish(s *dataset.Sample) bool {
+	for i := range s.Info.Turns {
+		if t := &s.Info.Turns[i]; t.N > 0 && t.Finish == "" {
+			return true
+		}
+	}
+	return false
+}
