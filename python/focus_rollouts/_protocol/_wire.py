@@ -47,6 +47,7 @@ class NoScoreError(JobError):
     """
 
     exit_code = 5
+    """The exit code of this stop."""
 
 
 class Hangup:

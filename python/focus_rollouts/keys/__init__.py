@@ -95,7 +95,7 @@ class JobKeys(TypedDict, total=False):
     conversation. Default append_only: the whole conversation."""
     credit: Credit
     """The advantage estimator, which computes advantages from rewards. Default: the one that was published with
-    the search strategy, or grpo."""
+    the search strategy, or rloo."""
     env: Env | None
     """The environment: the code that answers the model's actions. Default: none, so that each rollout is one
     reply, which `reward` scores."""

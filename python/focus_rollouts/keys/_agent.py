@@ -22,7 +22,7 @@ class Agent(TypedDict, total=False):
     for --resume. Default: no limit."""
     max_fold_failures: int
     """Ends a rollout after this many folds in a row whose notes cannot be used. After fewer, it goes on unfolded
-    while its context has room. Default 1."""
+    while its context has room. Default: no limit, and such notes get a penalty."""
     max_parse_failures: int
     """Ends a rollout after this many replies in a row that cannot be used. Default 3. A negative number means no
     limit."""
@@ -40,12 +40,11 @@ class Agent(TypedDict, total=False):
     """The maximum number of tokens that the model may sample in one rollout. Default: no limit."""
     max_steps: int
     """The maximum number of turns of one rollout. Each reply counts, and so does each fold, except masking and
-    folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default 16, and 50
-    with `env: terminal`."""
+    folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default: a safety
+    limit of 500, at which the rollout counts as truncated."""
     max_tokens: int
-    """The maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward: tests`.
-    With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk counts as a
-    turn, the key limits the chunk."""
+    """The maximum number of tokens of one reply. Default: all the room in its context. Where each chunk of
+    `context: segments` counts as a turn, the key limits the chunk."""
     stop: Sequence[_forms.Text]
     """Lists strings that end a reply, such as `</search>`, except in its reasoning. Folds and judges do not use
     them. Default: none."""

@@ -199,10 +199,10 @@ class ContextPythonModels(TypedDict, total=False):
     retries: int
     """How often a failed request is sent again. Default 5. A negative number means never."""
     timeout: _forms.Text
-    """The time limit of one attempt. Default 10m."""
+    """The time limit of one attempt. Default 10m, which doubles if a reply without a limit of tokens needs longer."""
     tokens_per_minute: int
-    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. Default 0: no
-    limit."""
+    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. A reply
+    without a limit counts with its real length. Default 0: no limit."""
     url: _forms.Text
     """The base address of the API, such as http://127.0.0.1:8000/v1. An address without a path gets /v1. Required."""
 
@@ -275,13 +275,14 @@ class ContextSummarize(TypedDict, total=False):
     Default: the lesser of 8,192 and half of the context length."""
     max_reply_tokens: int
     """The maximum number of tokens of each reply during a fold. Default: the lesser of 2,048 and a quarter of the
-    context length, or an eighth with `in_place` or `guided`."""
+    context length, or an eighth with `in_place` or `guided`. The default does not count the reasoning, unless
+    `agent.max_rollout_tokens` is set."""
     memory_role: _forms.Text
     """The role of the message that holds the notes in the new conversation: user or assistant. Default user."""
     no_step: bool
     """Lets a compaction use none of `agent.max_steps`. Default false: each uses one."""
     penalty_cap: float | None
-    """Limits the sum of the penalties that one rollout gets for malformed structured notes. Default: no limit."""
+    """Limits the sum of the penalties that one rollout gets for unusable notes. Default: no limit."""
     render_counters: Sequence[_forms.Text]
     """Names counters of the environment that are shown beside the notes, such as the tool calls that are left.
     Default: none."""

@@ -10,7 +10,8 @@ class EnvCalculatorLimits(TypedDict, total=False):
     """Limits of the tool calls."""
 
     call_time: _forms.Text
-    """The time limit of one tool call, if the tool does not set its own. Default 10 s."""
+    """The time limit of one tool call, if the tool does not set its own. The model then reads an error. Default
+    (0): only a safety limit of 5m, which ends the rollout as truncated."""
     episode_time: _forms.Text
     """The time limit for all tool calls of one rollout together. After it the rollout ends with the stop reason
     time_limit. Default 0: no limit."""
@@ -96,6 +97,9 @@ class EnvMcp(TypedDict, total=False):
     not_outage: _forms.Text
     """A regular expression for errors that the model caused, although they look like an outage or a missing
     package. Set it if the model chooses addresses. Default: none."""
+    on_error: _forms.Text
+    """Says what a rollout gets if the request for a reply reaches its time limit, or if the server gives rewards
+    only to some rollouts of a task: 0 with `zero`, and no reward with `skip`. Default: the job stops."""
     outage: _forms.Text
     """A regular expression for more errors that mean that a service is down. Such a rollout gets no reward.
     Default: only the usual connection errors."""
@@ -133,6 +137,9 @@ class EnvNemogym(TypedDict, total=False):
     not_outage: _forms.Text
     """A regular expression for errors that the model caused, although they look like an outage or a missing
     package. Set it if the model chooses addresses. Default: none."""
+    on_error: _forms.Text
+    """Says what a rollout gets if the request for a reply reaches its time limit, or if the server gives rewards
+    only to some rollouts of a task: 0 with `zero`, and no reward with `skip`. Default: the job stops."""
     outage: _forms.Text
     """A regular expression for more errors that mean that a service is down. Such a rollout gets no reward.
     Default: only the usual connection errors."""
@@ -202,6 +209,9 @@ class EnvOpenenv(TypedDict, total=False):
     package. Set it if the model chooses addresses. Default: none."""
     observation: _forms.Text
     """The field of the server's observation that the model reads. Default: its only field, or all fields as JSON."""
+    on_error: _forms.Text
+    """Says what a rollout gets if the request for a reply reaches its time limit, or if the server gives rewards
+    only to some rollouts of a task: 0 with `zero`, and no reward with `skip`. Default: the job stops."""
     outage: _forms.Text
     """A regular expression for more errors that mean that a service is down. Such a rollout gets no reward.
     Default: only the usual connection errors."""
@@ -260,8 +270,8 @@ class EnvPython(TypedDict, total=False):
     name: _forms.Text
     """The class or function of the file. Default: the only environment that the file has."""
     on_error: _forms.Text
-    """Says what a rollout gets if the environment raises an error, or reaches its time limit, while it reads the
-    model's reply or computes the reward. With `zero` the reward is 0. Default: the rollout has no reward."""
+    """Says what a rollout gets if `step` or `get_reward` raises an error, reaches its time limit or returns no
+    score: 0 with `zero`, and no reward with `skip`. A resume may change it. Default: the job stops."""
     outages: EnvPythonOutages
     """Adds to the job's section `outages`, for this code alone. Default: nothing."""
     path: _forms.Text | _forms.Code | _forms.Tools

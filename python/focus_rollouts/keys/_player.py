@@ -63,14 +63,14 @@ class PlayerProgram(TypedDict, total=False):
     Default: the agent that is asked last, without subagents and side requests."""
     models: Mapping[str, _forms.Text | PlayerProgramModels]
     """Says what the model names of requests mean: another server, such as a judge or a simulated user, or the
-    policy with or without training. Default: every name is the trained policy."""
+    policy with or without training. Default: the program uses one name, which is the trained policy."""
     name: _forms.Text
     """The function of `path` that is called. Default: play, or the only async function of the file."""
     path: _forms.Text | _forms.Code
     """A Python file with an async function, which is called for each rollout and may return its reward."""
     timeout: _forms.Text
     """Limits the program's own time in one rollout, without its waits for the model. The rollout is then scored.
-    Default: the limit of a terminal task, or 30m."""
+    Default: the limit of a terminal task, or a safety limit of 6h."""
     variables: Sequence[_forms.Text]
     """Lists the names of environment variables that a command gets from yours. Those that focus sets for each
     rollout, such as OPENAI_API_KEY, are refused. Default: none."""

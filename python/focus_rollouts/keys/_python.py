@@ -12,7 +12,8 @@ class Python(TypedDict, total=False):
     """The program that runs your Python files, such as .venv/bin/python. It needs the packages that your files
     import. Default: that of FOCUS_PYTHON, or python3."""
     limit: _forms.Text
-    """The time limit of one call of your code, such as 30s. Default 10s."""
+    """The time limit of one call of your code, such as 30s. After it, the model reads that its tool was too slow.
+    Default: only safety limits of 5m, and of 1m of CPU time, at which a tool ends its rollout as truncated."""
     workers: int
     """The number of Python processes. Each uses one CPU core, and imports your files. Default: the number of
     cores, but at most one for each rollout of the job, and 1 if an import starts CUDA."""

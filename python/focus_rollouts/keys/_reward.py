@@ -15,8 +15,9 @@ class RewardKeys(_RewardKeys, total=False):
     or the kind."""
 
     on_error: _forms.Text
-    """Says what a rollout gets if the reward raises an error or reaches its time limit on the model's text. With
-    `zero` the value is 0. Default: the rollout has no reward."""
+    """Says what a rollout gets if your reward raises an error, reaches its time limit or returns no score. With
+    `zero` the value is 0, and with `skip` the rollout has no reward. A resume may change it. Default: the job
+    stops."""
     text: _forms.Text
     """Chooses what the reward scores: `answer`, `reply` or `prompt_and_reply`; see `focus help reference/rewards`.
     Default: what the function's own trainer passes, or else the answer."""
@@ -128,7 +129,7 @@ class RewardJudge(RewardKeys, total=False):
     kind: Required[Literal["judge"]]
     """a model behind a chat API that scores rollouts by your rubric"""
     max_tokens: int
-    """Limits the judge's answer, with its reasoning. Default 1024."""
+    """Limits the judge's answer, with its reasoning. Default: as many tokens as the API allows."""
     model: _forms.Text
     """The API's name of the model. Default: the server's only model."""
     requests_per_minute: int
@@ -142,10 +143,10 @@ class RewardJudge(RewardKeys, total=False):
     temperature: float | None
     """Temperature of the judge. Default 0."""
     timeout: _forms.Text
-    """The time limit of one attempt. Default 10m."""
+    """The time limit of one attempt. Default 10m, which doubles if a reply without a limit of tokens needs longer."""
     tokens_per_minute: int
-    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. Default 0: no
-    limit."""
+    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. A reply
+    without a limit counts with its real length. Default 0: no limit."""
     url: _forms.Text
     """The base address of the API, such as http://127.0.0.1:8000/v1. An address without a path gets /v1. Required."""
 

@@ -172,10 +172,10 @@ class SearchBestFirst(SearchKeys, total=False):
 
 
 class SearchGroup(SearchKeys, total=False):
-    """independent rollouts of each task (GRPO)"""
+    """independent rollouts of each task (RLOO, GRPO)"""
 
     kind: Literal["group"]
-    """independent rollouts of each task (GRPO)"""
+    """independent rollouts of each task (RLOO, GRPO)"""
     size: int
     """The number of rollouts of each task, at least 1. Default 8 in a job."""
 
@@ -251,7 +251,7 @@ class SearchRewindJudge(TypedDict, total=False):
     hint: _forms.Text
     """More text for the judge, such as what counts as a mistake in your tasks."""
     max_tokens: int
-    """Limits the judge's answer, with its reasoning. Default 2048."""
+    """Limits the judge's answer, with its reasoning. Default: as many tokens as the API allows."""
     model: _forms.Text
     """The API's name of the model. Default: the server's only model."""
     requests_per_minute: int
@@ -261,10 +261,10 @@ class SearchRewindJudge(TypedDict, total=False):
     temperature: float | None
     """Temperature of the judge. Default 0."""
     timeout: _forms.Text
-    """The time limit of one attempt. Default 10m."""
+    """The time limit of one attempt. Default 10m, which doubles if a reply without a limit of tokens needs longer."""
     tokens_per_minute: int
-    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. Default 0: no
-    limit."""
+    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. A reply
+    without a limit counts with its real length. Default 0: no limit."""
     url: _forms.Text
     """The base address of the API, such as http://127.0.0.1:8000/v1. An address without a path gets /v1. Required."""
 

@@ -92,10 +92,10 @@ class TeacherOpenai(TeacherKeys, total=False):
     retries: int
     """How often a failed request is sent again. Default 5. A negative number means never."""
     timeout: _forms.Text
-    """The time limit of one attempt. Default 10m."""
+    """The time limit of one attempt. Default 10m, which doubles if a reply without a limit of tokens needs longer."""
     tokens_per_minute: int
-    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. Default 0: no
-    limit."""
+    """Limits the rate of tokens. A request counts with its prompt and the most tokens of its reply. A reply
+    without a limit counts with its real length. Default 0: no limit."""
     url: _forms.Text
     """The base address of the API, such as http://127.0.0.1:8000/v1. An address without a path gets /v1. Required."""
     window: int
