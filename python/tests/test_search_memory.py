@@ -173,7 +173,7 @@ class SearchMemoryTest(unittest.TestCase):
         def advantages(rollouts):
             return [1 / (rollouts[0].row["prompt"] != ROWS[1]["prompt"])] * len(rollouts)
 
-        with Job(JOB | {"search": search, "credit": advantages}) as job:
+        with Job(JOB | {"search": search, "credit": advantages}, warnings={"credit-broke": "show"}) as job:
             job.play(ROWS[:3])
             state = job.state_dict()
         self.assertEqual((state["shared"], sorted(state["credit_states"])), ({"n": 2}, ["0", "2"]))

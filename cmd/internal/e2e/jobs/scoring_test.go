@@ -227,7 +227,7 @@ def value(nodes):
     return [float("nan") if n.text.startswith("I go\n\ndown") else 1 for n in nodes]
 `)
 	dir := newDir(t)
-	code, printed := inRooms(t, "run", dir, "tasks.count=12", "search.size=1", "credit="+file, "value="+file, "run.retries=-1", "run.give_up_after=-1")
+	code, printed := inRooms(t, "run", dir, "tasks.count=12", "search.size=1", "credit="+file, "value="+file, "run.retries=-1", "run.give_up_after=-1", "warnings.credit-broke=show")
 	require.Equal(t, cmd.ExitDone, code, printed)
 	require.Regexp(t, `advantages in \S*mine.py:1: it has returned nan for rollouts\[0\]`, printed)
 	require.Regexp(t, `value in \S*mine.py:3: it has returned nan`, printed)
