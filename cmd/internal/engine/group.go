@@ -147,6 +147,7 @@ func (e *engine) apply(ctx context.Context, a *openGroup, p workResult) {
 	if broken := a.brokenIn(&end); broken != nil {
 		e.stopFor(ctx, broken)
 	}
+	e.refuseBrokenMethod(ctx, r.Failure)
 	a.count.Rollout(end, r.Failure)
 	if end.Done() {
 		a.count.Notes(ctx, &end, e.decode, a.tools(end.Task))

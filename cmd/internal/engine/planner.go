@@ -154,6 +154,10 @@ func (e *engine) planFailed(ctx context.Context, a *openGroup, err error) {
 func (e *engine) failWhole(ctx context.Context, old *openGroup, f *rollout.Failure) {
 	e.forget(old)
 	tree := old.search.Tree()
+	// The search may have broken only because a rollout has failed, which is no fault of its code.
+	if old.failure(tree) == nil {
+		e.refuseBrokenMethod(ctx, f)
+	}
 	end := rollout.State{Task: tree.Task, Branch: "0"}.Ended(rollout.StopFailed, f)
 	s, err := search.New(search.NewTree(tree.ID, tree.Task), search.Group{Size: 1}.Strategy(), search.Config{})
 	if err == nil {

@@ -8,6 +8,9 @@ var (
 	StateValues = define("state-values",
 		"The state of a context manager, a search or an estimator has a value whose class is not stored, such as a `Counter` or a member of an enum.",
 		"Store the plain value, as in `dict(counts)`, and convert it where you read it.").stops()
+	MethodBroke = define("method-broke",
+		"A context manager or a search has raised an error, taken too long or returned an unusable value. A rollout whose reply has caused that would escape its loss.",
+		"Let the code cope with any reply. A manager rejects notes with `IncompleteCompactionError`. To leave such rollouts out, write `warnings: {method-broke: show}`.").stops()
 	MethodIgnored = define("method-ignored",
 		"A part of a context manager or a search has no effect, or its effect is probably not what you meant.",
 		"Change what the warning names. If the code is as you want it, ignore this warning.")
