@@ -8,9 +8,6 @@ import (
 
 // This file keeps names of earlier releases. See docs/upgrading.md.
 
-// Deprecated: Without [Config].MaxTokens, a reply may use all the room in its context.
-const DefaultMaxTokens = usualReplyTokens
-
 // Deprecated: Keep the [Config] that you gave to [New].
 func (a *Agent) Context() contexts.Manager { return a.cfg.Context }
 
