@@ -85,7 +85,7 @@ func (f Func) checkIn(s Strategy, p Pass) error {
 // Abilities is what the caller of [Search.Plan] offers to a [Func]. Each field can be zero. A Func that uses a missing
 // function fails.
 type Abilities struct {
-	// MaxTurns is the most turns that a rollout can have; see [Rounds.Begin].
+	// MaxTurns is the number of turns that a rollout is expected to have at most; see [Rounds.Begin].
 	MaxTurns int
 	// Text turns sampled ids into text without special tokens, as Text in the abilities of a policy does.
 	Text func([]rollout.TokenID) string

@@ -268,6 +268,33 @@ func TestASpentBudgetEndsAFunc(t *testing.T) {
 	}
 }
 
+// Without a limit of steps, the agent names only a usual number of turns.
+func TestABudgetOfLeavesPaysForPathsThatAreLongerThanExpected(t *testing.T) {
+	const length, leaves = 40, 2
+	p := newFuncPlay(t, Func{Budget: Cost{Leaves: leaves}, Run: body(func(tree *FuncTree) error {
+		for range leaves {
+			at := tree.Root
+			for range length {
+				paths, err := tree.Expand(Fork{From: at.Times(1), Steps: 1})
+				if err != nil {
+					return err
+				}
+				at = paths[0][0]
+			}
+		}
+		return nil
+	}).run})
+	p.can.MaxTurns = 17
+	p.script = func(_ Expansion, depth int) step {
+		if depth == length-1 {
+			return ends(1, -1)
+		}
+		return goesOn(-1)
+	}
+	require.NoError(t, p.grow(t.Context()))
+	assert.Equal(t, 1+leaves*length, p.Tree().Len())
+}
+
 func TestCloseEndsAFuncThatWaits(t *testing.T) {
 	var got error
 	p := newFuncPlay(t, Func{Run: func(ctx context.Context, tree *FuncTree) error {

@@ -23,8 +23,9 @@ type Rounds struct {
 	// has ended, in order.
 	picks []Pick
 	paths [][]*Node
-	// expansions counts the expansions of all rounds so far.
-	expansions int
+	// expansions counts the expansions of all rounds so far. deepest is the greatest depth that one of them was to reach
+	// with its first edge.
+	expansions, deepest int
 
 	hasRead                atomic.Bool
 	hasHindsight, hasEnded bool
@@ -56,6 +57,7 @@ func (r *Rounds) Add(from []NodeID, how Pick) error {
 			r.hasHindsight = true
 		}
 		pick.From = id
+		r.deepest = max(r.deepest, tree.Node(id).Depth+1)
 		r.picks = append(r.picks, pick)
 	}
 	return nil
@@ -105,15 +107,15 @@ func (r *Rounds) hasSampledPast(id NodeID) bool {
 	})
 }
 
-// Begin closes the round, and returns the number of its expansions. turns is the most turns that a
-// rollout can have, or 0.
+// Begin closes the round, and returns the number of its expansions. turns is the number of turns that a
+// rollout is expected to have at most, or 0. A longer path in the tree raises it.
 //
 // It ends a search that expands more often than the leaves of its budget can have turns. A loop over single steps from
 // the root never makes a leaf, so the budget itself would never end it.
 func (r *Rounds) Begin(turns int) int {
 	most := maxExpansions
 	if leaves := r.view.budget.Leaves; leaves > 0 && turns > 0 {
-		most = min(most, min(leaves, most)*min(turns, most))
+		most = min(most, min(leaves, most)*min(max(turns, r.deepest), most))
 	}
 	if left := most - r.expansions; len(r.picks) > left {
 		r.picks = r.picks[:left]
