@@ -76,9 +76,10 @@
 // # Budgets
 //
 // Only generated tokens, turns and leaves can be reserved, so running expansions may
-// exceed a limit on prompt tokens, tool calls or time. A small limit on generated
-// tokens lets few expansions run at once. Time is the sum over all expansions, and
-// makes the tree depend on timing.
+// exceed a limit on prompt tokens, tool calls or time. An agent without limits on its
+// steps and replies reserves usual sizes, so it may exceed turns and generated tokens
+// too. A small limit on generated tokens lets few expansions run at once. Time is the
+// sum over all expansions, and makes the tree depend on timing.
 //
 // # The bias of a pilot
 //

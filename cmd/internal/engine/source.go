@@ -59,7 +59,7 @@ type Player interface {
 	// The job then plays the expansion again, but not after a [policy.Error], nor after an
 	// error that has a Cause method and is not Temporary.
 	Play(ctx context.Context, e agent.Expansion) ([]agent.Checkpoint, error)
-	// Bounds returns the maximum number of turns and of sampled tokens of an expansion.
+	// Bounds returns the turns and the sampled tokens to reserve for an expansion; see [agent.Agent.Bounds].
 	Bounds(s rollout.State, decisions int) (turns, tokens int)
 	Abilities() Abilities
 }
@@ -89,7 +89,7 @@ type Abilities struct {
 	Follow func(ctx context.Context, task rollout.Task, branch string) (start, end rollout.State, err error)
 }
 
-// Bound returns the most turns and tokens that an expansion may cost. Folds, prompts, tool
+// Bound returns the turns and tokens to reserve for an expansion. Folds, prompts, tool
 // calls and time are not known in advance.
 func (s *Source) Bound(from *search.Node, p search.Pick) search.Cost {
 	turns, tokens := s.Player.Bounds(from.State, p.Decisions)

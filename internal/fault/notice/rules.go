@@ -49,7 +49,7 @@ func (r Rules) Of(code Code) Action {
 
 // Ignores reports whether the warnings of a code are dropped.
 func (r Rules) Ignores(code Code) bool {
-	// The two have separate codes only so that `reward-constant: error` stops no job that an earlier release ran.
+	// A job that accepts constant rewards also accepts those of its environment.
 	if code == EnvRewardConstant && r[code.Name] == "" {
 		code = RewardConstant
 	}

@@ -197,7 +197,7 @@ func (m *Model) showsLateSystem() bool {
 	return true
 }
 
-// Bounds returns the most turns and sampled ids of a rollout from a checkpoint on.
+// Bounds returns the turns and sampled ids to reserve for a rollout from a checkpoint on.
 func (m *Model) Bounds(from rollout.State) (turns, tokens int) { return m.textAgent.Bounds(from, 0) }
 
 // Parser returns the name of the parser if it was chosen by the chat template.
