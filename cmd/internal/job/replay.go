@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset"
+	"focus/internal/turn/scoring"
 	"focus/rollout"
 )
 
@@ -72,6 +73,9 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 		}
 		c.Memory = func(rollout.Task) engine.Memory { return memory }
 	}
+	for _, s := range c.Sources {
+		goOnAfterErrors(s)
+	}
 	played := &listSink{}
 	runErr := engine.Run(ctx, c, &listFeed{[]rollout.Task{task}}, played)
 	for _, g := range *played {
@@ -82,6 +86,15 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 		}
 	}
 	return end, errors.Join(fmt.Errorf("rollout %s was not replayed: its search tree is different now", row.RolloutID), runErr)
+}
+
+// goOnAfterErrors lets a replay show a group in which the user's code breaks. The stored job can lack the on_error under
+// which that group was written, because a resume may add the key.
+func goOnAfterErrors(s *engine.Source) {
+	s.EnvOnError = cmp.Or(s.EnvOnError, scoring.OnErrorSkip)
+	for i := range s.Rewards {
+		s.Rewards[i].OnError = cmp.Or(s.Rewards[i].OnError, scoring.OnErrorSkip)
+	}
 }
 
 // taskOf returns the task of a stored training sequence, with the prefix of given turns that the task had in the run.

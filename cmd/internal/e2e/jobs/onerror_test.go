@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,6 +57,29 @@ func TestBrokenCodeStopsTheJobUntilItHasOnError(t *testing.T) {
 				assert.ElementsMatch(t, []*float64{new(7.0), new(7.0), want, want}, rewardsOfRun(t, out))
 			})
 		}
+	}
+}
+
+func TestAReplayShowsARolloutWhoseCodeBreaks(t *testing.T) {
+	slowtest.Mark(t)
+	slowtest.NeedPython(t)
+	t.Parallel()
+	for section, source := range map[string]string{
+		"reward": "def score(response): return int(response)",
+		"env":    "class Game:\n    def reset(self, **row): pass\n    def step(self, reply): return '', int(reply), True",
+	} {
+		t.Run(section, func(t *testing.T) {
+			file := guessJob(t, section+": "+textFile(t, "user.py", source))
+			out := newDir(t)
+			code, _, errs := focus(t, "run", file, "--quiet", "--out", out)
+			require.Equal(t, cmd.ExitNoScore, code, errs)
+			ran(t, file, "--out", out, "--resume", "--set", section+".on_error=skip")
+			rows := lastRows(t, out)
+			broken := slices.IndexFunc(rewardsOfRun(t, out), func(reward *float64) bool { return reward == nil })
+			code, shown, errs := focus(t, "replay", out, string(rows[broken].RolloutID))
+			require.Equal(t, cmd.ExitDone, code, errs)
+			assert.Contains(t, shown, "seven")
+		})
 	}
 }
 
