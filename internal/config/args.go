@@ -3,9 +3,13 @@ package config
 import (
 	"errors"
 	"math"
+	"strconv"
+	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"focus/internal/text/lazyregexp"
 	"focus/internal/text/pyjson"
 )
 
@@ -65,4 +69,21 @@ func withExactArgs(v any) any {
 		}
 	}
 	return v
+}
+
+// quotedDate matches a text in JSON that may be a date of YAML.
+var quotedDate = lazyregexp.New(`"\d{4}-\d\d?-\d\d?[^"]*"`)
+
+// HasSameDates reports whether two JSON values of a key in `args` differ only in how they spell their dates. A job
+// that a release up to 0.8.0 has stored has "2024-01-01T00:00:00Z" for 2024-01-01.
+func HasSameDates(key, a, b string) bool {
+	inOneSpelling := func(quoted string) string {
+		var moment time.Time
+		if yaml.Unmarshal([]byte(strings.Trim(quoted, `"`)), &moment) != nil {
+			return quoted
+		}
+		return strconv.Quote(moment.Format(time.RFC3339Nano))
+	}
+	return strings.Contains(key, "."+argsKey+".") &&
+		quotedDate.ReplaceAllStringFunc(a, inOneSpelling) == quotedDate.ReplaceAllStringFunc(b, inOneSpelling)
 }

@@ -74,7 +74,9 @@ func (p *Plan) differencesInUse(run []byte, sources []*Plan) ([]rundir.Differenc
 	if err != nil {
 		return nil, err
 	}
-	all := rundir.Differences(wasJSON, nowJSON)
+	all := slices.DeleteFunc(rundir.Differences(wasJSON, nowJSON), func(d rundir.Difference) bool {
+		return config.HasSameDates(d.Key, d.A, d.B)
+	})
 	if order := was.searchOrder(); order != "" && order == now.searchOrder() {
 		all = withoutFree(all, func(key string) bool { return key == "search.order" })
 	}

@@ -41,3 +41,21 @@ func TestAnotherRewardCanChangeTheLimitOfAReply(t *testing.T) {
 		require.Equal(t, before, built)
 	})
 }
+
+// Release 0.8.0 has stored 1 for 1.0, and a time with each date. Its trainings go on in their folders.
+func TestArgsAsAnEarlierReleaseStoredThemAreTheSameJob(t *testing.T) {
+	r := registry(guess)
+	type keys struct {
+		Args map[string]any `yaml:"args"`
+	}
+	config.Register(&r.Rewards, "own", "", func(Deps, keys) (Reward, error) { return Reward{}, nil })
+	with := func(args string) *Plan {
+		p, err := Parse(r, "job.yaml", []byte(job), []string{"reward={kind: own, args: " + args + "}"})
+		require.NoError(t, err)
+		return p
+	}
+	stored := with(`{scale: 1, day: "2024-01-01T00:00:00Z", times: ["2024-01-02T10:30:00Z"]}`).JSON
+	changes := func(p *Plan) []string { return p.changesSince(stored, p.Sources(), p.MayChange) }
+	require.Empty(t, changes(with("{scale: 1.0, day: 2024-01-01, times: [2024-01-02 10:30:00]}")))
+	require.Len(t, changes(with("{scale: 1.0, day: 2024-01-03, times: [2024-01-02 10:30:00]}")), 1)
+}
