@@ -19,6 +19,12 @@ func TestInfinityStaysANumber(t *testing.T) {
 	assert.Equal(t, "Stay above -inf", shown.Messages[0].Content)
 }
 
+// The state of a training has this fingerprint, which release 0.8.0 has computed.
+func TestInfinityKeepsItsFingerprint(t *testing.T) {
+	set := opened(t, `{"prompt":"hi","answer":"1","cap":Infinity}`, Config{})
+	assert.Equal(t, "db0ef37c72a193e0", set.Fingerprint())
+}
+
 func TestInfinityInArrowKeepsItsSign(t *testing.T) {
 	schema := arrow.NewSchema([]arrow.Field{
 		{Name: "prompt", Type: arrow.BinaryTypes.String}, {Name: "cost", Type: arrow.PrimitiveTypes.Float64},

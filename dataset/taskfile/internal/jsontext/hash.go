@@ -14,7 +14,7 @@ type Member struct {
 	// Name is the key, and Value its value as JSON.
 	Name, Value string
 	// Hash is equal for values that differ only in white space, escapes, the form of numbers,
-	// the order of keys, and keys that are null. It is 0 for null.
+	// the order of keys, and keys that are null. It is 0 for null, NaN and infinity.
 	Hash uint64
 }
 
@@ -101,10 +101,20 @@ func (h *Hasher) pushMembers(depth int) {
 	}
 }
 
+// hashesAsNull reports whether a token is null, NaN or infinite. Stored runs and the states of trainers identify their
+// tasks by these hashes, and releases up to 0.8.0 have read infinity as null.
+func hashesAsNull(token string) bool {
+	switch inJSON(token) {
+	case "null", Infinity, "-" + Infinity:
+		return true
+	}
+	return false
+}
+
 // value reads the JSON value that begins with token, and returns its hash.
 func (h *Hasher) value(token string, depth int) uint64 {
 	switch {
-	case token == "" || depth > MaxDepth || token == "null" || token == "NaN":
+	case token == "" || depth > MaxDepth || hashesAsNull(token):
 		return 0
 	case token == "{":
 		from := len(h.stack)
@@ -126,7 +136,7 @@ func (h *Hasher) value(token string, depth int) uint64 {
 	case token[0] == '"' || token == "true" || token == "false":
 		return xxh3.HashString(token)
 	default:
-		h.buf = AppendNumber(h.buf[:0], inJSON(token))
+		h.buf = AppendNumber(h.buf[:0], token)
 	}
 	return xxh3.Hash(h.buf)
 }
