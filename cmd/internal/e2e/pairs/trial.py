@@ -200,6 +200,22 @@ class Trial(ExitStack):
         alone = self.report("run", "job.yaml", "--out", "alone", ONE_AT_A_TIME, f"--set=python.workers={processes}")
         self.found.equal("digest at another concurrency", alone["verified"]["digest"], want)
         self.found.equal("digest with two workers", self.run_on_two_workers()["verified"]["digest"], want)
+        if self.features["mode"] == "reuse":
+            self.found.equal(
+                "digest after --reuse of longer replies", self.reuse_unlimited()["verified"]["digest"], want
+            )
+
+    def reuse_unlimited(self) -> Json:
+        """Plays and checks a job of one source without agent.max_tokens. Then plays it as it is, with those replies."""
+        limits = {key: value for key, value in self.job.keys["agent"].items() if key != "max_tokens"}
+        Path("unlimited.yaml").write_text(json.dumps(self.job.keys | {"agent": limits}))
+        self.policy.record.clear()
+        self.report("run", "unlimited.yaml", "--out", "unlimited")
+        whole_window = self.job.sources["a"] | {"agent": limits | {"max_tokens": self.job.window}}
+        run = Run(replace(self.job, sources={"a": whole_window}), read_rows(Path("unlimited")))
+        oracle.check(self.found.at("without max_tokens"), run, list(self.policy.record))
+        self.found.met["replies that --reuse cuts"] += sum(turn.length > jobs.REPLY_TOKENS for turn in run.turns)
+        return self.report("run", "job.yaml", "--out", "limited", "--reuse", "unlimited")
 
     def train(self) -> tuple[list[check_readers.Batch], check_readers.Batch | None]:
         """Takes batches one step off-policy, and changes the weights while replies are under way.
