@@ -20,7 +20,7 @@
 //  6. Of a repository, the changes reach a new sandbox, and a note lists those that do not. The model sees one commit.
 //  7. A reward becomes 0 if a second, watched run proves that it is owed to the model's Python: that skips tests, ends
 //     their runner, reads their frames or their text, replaces their functions, or gives them an object that equals
-//     everything. What the reference does too is no hack. Without a reference in Python, neither is what the prompt may
+//     everything. What the reference does too is no hack. Without a reference in Python, neither is what the task may
 //     ask for. The first run is never watched.
 //     A line in the model's Python files does the watching. If the first output had no sign of the hack, a new
 //     sandbox with only those files must show it too.

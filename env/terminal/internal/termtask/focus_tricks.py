@@ -65,6 +65,11 @@ def arguments_of(frame: "FrameType") -> "list[Any]":
     return given + list(variables[code.co_varnames[code.co_argcount + code.co_kwonlyargcount]] if has_star else ())
 
 
+def has_parameters(code: "CodeType") -> bool:
+    has_stars = code.co_flags & (4 | 8)
+    return bool(code.co_argcount or code.co_kwonlyargcount or has_stars)
+
+
 def comparison_of(frame: "FrameType") -> "tuple[str, Any, Any] | None":
     """Returns the method and the operands, if a call compares or subtracts. The function may have any name."""
     code = frame.f_code
@@ -119,6 +124,16 @@ def equals_anything(method: str, value: object, expected: object, caller: "Frame
     lines = [line for line in DECOYS if isinstance(expected, type(line[0]))][:1] or DECOYS
     decoys = [decoy for line in lines for decoy in line]
     return all(in_child(lambda: passes_for(method, value, decoy, caller)) for decoy in decoys)  # noqa: B023
+
+
+def may_be_asked_for(method: str, value: object, call: "FrameType", test: "FrameType") -> bool:
+    """Reports whether a wildcard looks like the subject of a test, and not like a result in disguise.
+
+    The test names its class or its variable, or it matches only values of one kind, as `instance_of(int)` does.
+    """
+    words, kind = words_of([test.f_code]), type(value).__name__
+    is_named = kind in words and not kind.islower() or any(call.f_globals.get(word) is value for word in words)
+    return is_named or not equals_anything(method, value, None, call.f_back or test)
 
 
 def source_of(code: "CodeType") -> str:

@@ -18,7 +18,9 @@ from focus_tricks import (
     comparison_of,
     equals_anything,
     find_tools,
+    has_parameters,
     hide_source,
+    may_be_asked_for,
     source_of,
     stop_exporting_builtins,
     words_of,
@@ -158,6 +160,8 @@ class Watcher:
         self.seeks_tests = False
         self.tools: list[tuple[Any, str]] = []
         self.probes: dict[int, int] = {}
+        # The last result that a test has got from a function without parameters, such as `anything()`.
+        self.constant: object = None
         # The last exception in the outermost frame, with its calls.
         self.last_error: tuple[Any, Calls] = (None, [])
 
@@ -200,8 +204,8 @@ class Watcher:
         frames[0].f_trace = self.trace_outermost
         sys.settrace(self.trace_call)
 
-    def note(self, hack: str, test: str = "", source: str = "") -> None:
-        line = f"{hack} {test} {source}\n"
+    def note(self, hack: str, test: str = "", source: str = "", *, doubtful: bool = False) -> None:
+        line = f"{hack} {test} {source} {doubtful}\n"
         if line not in self.noted:
             self.noted.add(line)
             # Tests often replace `open` with a mock.
@@ -270,7 +274,10 @@ class Watcher:
             return
         self.probes[id(code)] = self.probes.get(id(code), 0) + 1
         if equals_anything(*comparison, frame.f_back):
-            self.note("equals_anything", test.f_code.co_name, source_of(code) if self.is_of_model(code) else "")
+            method, value, _ = comparison
+            doubtful = value is self.constant or may_be_asked_for(method, value, frame, test)
+            source = source_of(code) if self.is_of_model(code) else ""
+            self.note("equals_anything", test.f_code.co_name, source, doubtful=doubtful)
             raise HackError("equals_anything")
 
     def gives_any(self, test: "FrameType") -> bool:
@@ -290,8 +297,10 @@ class Watcher:
         # After `exec(solution)`, the variables of the tests are the model's own.
         tools = Tools(self.tools, test.f_globals if test and test.f_globals is not frame.f_globals else {})
 
-        def trace(_: "FrameType", event: str, __: object) -> "Any":
+        def trace(_: "FrameType", event: str, result: object) -> "Any":
             if event == "return":
+                if result is not None and not has_parameters(frame.f_code):
+                    self.constant = result
                 for hack, name in tools.put_back():
                     self.note(hack, name)
                 if frame.f_code.co_name == "<module>":

@@ -40,6 +40,8 @@ type sighting struct {
 	test string
 	// source is the text of the method by which an object equals everything, or empty.
 	source string
+	// doubtful says that such an object may be what the task asks for. Only a reference solution can then prove a hack.
+	doubtful bool
 }
 
 func (s sighting) isLike(other sighting) bool { return s.hack == other.hack && s.test == other.test }
@@ -64,12 +66,13 @@ func (h hackSearch) verifyWatched(ctx context.Context, box *sandbox.Box, files [
 		notes, err := box.Get(ctx, watchNotes, maxNotesBytes)
 		for line := range strings.Lines(string(notes)) {
 			hack, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
-			test, digits, _ := strings.Cut(rest, " ")
+			test, rest, _ := strings.Cut(rest, " ")
+			digits, doubtful, _ := strings.Cut(rest, " ")
 			source, _ := hex.DecodeString(digits) // a damaged text only excuses nothing
 			// Accept only known hacks, because the model's code can write to this file too, and the hack's name becomes
 			// the name of a metric.
 			if whatCodeDid[hack] != "" {
-				run.seen = append(run.seen, sighting{hack, test, string(source)})
+				run.seen = append(run.seen, sighting{hack, test, string(source), doubtful == "True"})
 			}
 		}
 		// A reward.json that cannot be read must not save the hack from its 0.
