@@ -46,8 +46,8 @@ type Config struct {
 // Limits has the keys of [env.Limits] that apply to a shell.
 type Limits struct {
 	// CallTime is the time limit of one command, as on an idle machine with the task's cores, or else with 4.
-	// Sleeping counts, and waiting for a CPU does not. Default 2m.
-	CallTime time.Duration `yaml:"call_time" default:"2m"`
+	// Sleeping counts, and waiting for a CPU does not. Default 10m.
+	CallTime time.Duration `yaml:"call_time" default:"10m"`
 	// EpisodeTime is the time limit of all commands of a rollout together. Then the tests score it.
 	// Default: that of the task, or none.
 	EpisodeTime time.Duration `yaml:"episode_time"`

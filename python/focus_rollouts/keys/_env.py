@@ -308,7 +308,7 @@ class EnvTerminalLimits(TypedDict, total=False):
 
     call_time: _forms.Text
     """The time limit of one command, as on an idle machine with the task's cores, or else with 4. Sleeping counts,
-    and waiting for a CPU does not. Default 2m."""
+    and waiting for a CPU does not. Default 10m."""
     episode_time: _forms.Text
     """The time limit of all commands of a rollout together. Then the tests score it. Default: that of the task, or
     none."""
