@@ -24,11 +24,6 @@ func (s *Set) Mistakes() []Mistake {
 	return slices.Clone(s.notes.mistakes)
 }
 
-// Infinities returns nil.
-//
-// Deprecated: An infinite number is no longer lost, so there is nothing to report.
-func (s *Set) Infinities() []string { return nil }
-
 // maxMistakes bounds the mistakes of a data set, because each row can name other columns.
 const maxMistakes = 50
 
