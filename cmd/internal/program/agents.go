@@ -3,6 +3,7 @@ package program
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -54,13 +55,13 @@ func (p *Player) warnOfUncertainMain(ctx context.Context, s rollout.State) {
 }
 
 // readsWrongReply reports whether the main conversation is known not to have the answer of a program that has ended by
-// itself: the agent that the job names has had no turn, or the program's output is another reply.
+// itself: no agent has the name in player.main, or the program's output is another reply.
 func (p *Player) readsWrongReply(s rollout.State) bool {
 	if s.Reason() != rollout.StopAnswered || p.KnownAgent || s.Messages.Len() == 0 {
 		return false
 	}
 	if wanted := p.config.Rules.Main; wanted != "" && !slices.Contains(s.AgentNames(), wanted) {
-		return true
+		return p.lacksMain(s.Task)
 	}
 	if s.Output == nil {
 		return false
@@ -77,4 +78,19 @@ func (p *Player) readsWrongReply(s rollout.State) bool {
 	return slices.ContainsFunc(slices.Collect(s.Turns()), func(t *rollout.Turn) bool {
 		return t.Conversation != nil && t.Unused() == "" && isOutput(t.Conversation.Messages)
 	})
+}
+
+// noteMain records whether the agent that the job names has had a turn in a rollout.
+func (p *Player) noteMain(s rollout.State) {
+	if wanted := p.config.Rules.Main; wanted != "" && !p.hadMain.Load() && slices.Contains(s.AgentNames(), wanted) {
+		p.hadMain.Store(true)
+	}
+}
+
+// lacksMain reports whether the agent that the job names has had no turn in any rollout, and no running rollout of the
+// task can still give it one. One rollout proves nothing, because a bad reply can end a program before that turn.
+func (p *Player) lacksMain(task rollout.Task) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.hadMain.Load() && !slices.Contains(slices.Collect(maps.Values(p.open)), task.Key())
 }

@@ -88,6 +88,8 @@ type Player struct {
 	open   map[*gateway.Session]rollout.TaskID
 	// lastEnd is when a program has last ended by itself, and lastHang when several were last found to hang.
 	lastEnd, lastHang time.Time
+	// hadMain says that the agent of player.main has had a turn in any rollout.
+	hadMain atomic.Bool
 }
 
 // New finds or loads the program.
@@ -165,6 +167,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		if x.Step != nil {
 			x.Step(slices.Collect(s.Turns())[from.From.Len():])
 		}
+		p.noteMain(s)
 		p.warnOfUncertainMain(ctx, s)
 		return p.checkpoints(x, s, r), nil
 	}
@@ -266,6 +269,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, t *execution, r *b
 	end := p.run(ctx, t)
 	why, f := end.stopReason(t)
 	s, err = t.session.Finish(why, f)
+	p.noteMain(s)
 	end.err = cmp.Or(end.err, p.sharedHang(t, end))
 	if _, mismatch := errors.AsType[*gateway.Mismatch](err); mismatch && (end.err != nil || t.session.Requests() == 0) {
 		err = nil // the program had no chance to reproduce anything
