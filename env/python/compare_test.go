@@ -3,6 +3,8 @@ package python
 import (
 	"context"
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -16,7 +18,7 @@ import (
 )
 
 const faultyShop = `
-import importlib, os, signal, sys, tempfile, time, urllib.error
+import importlib, os, signal, sys, tempfile, time, urllib.error, urllib.request
 
 def helper(): return math.pi
 
@@ -32,6 +34,11 @@ class Shop:
         if do == "exec": exec("def f(): return mathh\nf()", {})
         if do == "module": importlib.import_module("absent_" + do)
         if do == "getattr": getattr(os, "absent")
+        if do == "result": return eval("os").real
+        if do == "imported":
+            import errno
+            return errno.absent
+        if do.startswith("get "): return urllib.request.urlopen("http://" + do[4:]).read().decode()
         if do == "unbound": return late
         if do == "value":
             try: math
@@ -69,9 +76,9 @@ func TestWhoCausedTheErrorOfATool(t *testing.T) {
 	t.Parallel()
 	work := faultyShopIn(t, newHost(t, 1, time.Minute))
 	for want, words := range map[blame.Verdict][]string{
-		blame.Job:    {"name", "helper", "submodule"},
+		blame.Job:    {"name", "helper", "submodule", "imported"},
 		blame.Outage: {"401", "500"},
-		"":           {"eval", "exec", "module", "getattr", "unbound", "value", "file", "http://site.test/page"},
+		"":           {"eval", "exec", "module", "getattr", "result", "unbound", "value", "file", "http://site.test/page"},
 	} {
 		for _, do := range words {
 			tr, err := work(t.Context(), do)
@@ -91,6 +98,32 @@ func TestWhoCausedTheErrorOfATool(t *testing.T) {
 		require.Contains(t, []blame.Verdict{blame.Neighbour, ""}, blame.Of(err))
 	}
 	assert.Contains(t, tr.Observations[0].Content, "HTTP Error 500", "the call keeps failing while another works")
+}
+
+func TestOnlyACallToTheSameServiceShowsThatItIsUp(t *testing.T) {
+	t.Parallel()
+	serve := func() string {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/bad" {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+		}))
+		t.Cleanup(server.Close)
+		return "get " + server.Listener.Addr().String()
+	}
+	shop, other := serve(), serve()
+	work := faultyShopIn(t, newHost(t, 1, time.Minute))
+	// The short wait for outages also shortens that for other calls.
+	ofRollout := blame.WithTries(blame.WithOutageWait(t.Context(), &blame.OutageWait{Limit: time.Millisecond}), "task")
+	for _, c := range []struct {
+		works string
+		want  blame.Verdict
+	}{{"ok", blame.Outage}, {"ok", blame.Outage}, {other, blame.Outage}, {shop, blame.Neighbour}} {
+		_, err := work(t.Context(), c.works)
+		require.NoError(t, err)
+		_, err = work(ofRollout, shop+"/bad")
+		assert.Equal(t, c.want, blame.Of(err), "after %s: %v", c.works, err)
+	}
 }
 
 func TestASafetyLimitEndsTheRolloutWithItsScore(t *testing.T) {

@@ -186,7 +186,7 @@ func (h *Host) name(what string) string {
 // do sends a call and waits for its answer, which it decodes into out.
 func (h *Host) do(ctx context.Context, c *call, out any) error {
 	r, err := h.confirmAnswer(ctx, c, h.exchange(ctx, c)).withRemarks(out)
-	c.blocked = r.blocked
+	c.blocked, c.services = r.blocked, r.services
 	h.noteInputs(r.inputs)
 	if err == nil && c.together {
 		h.noteRan(c, r.ran)

@@ -52,6 +52,8 @@ type call struct {
 	stopped bool
 	// blocked is how long the call kept its worker without using the CPU. It comes with the answer.
 	blocked time.Duration
+	// services are those of [blame.Call]. They come with the answer too.
+	services []string
 	// alone says that no other call may be on its way to the same worker.
 	alone bool
 	// forgotten says that nobody waits for the answer.

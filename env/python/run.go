@@ -132,6 +132,8 @@ type answerLine struct {
 	Converted map[string]string
 	// Inputs has the files that the user's code has read since the last answer that named some.
 	Inputs []string
+	// Services are those of [blame.Call].
+	Services []string
 }
 
 // remarks are what a worker reports about a call beside its result.
@@ -140,6 +142,7 @@ type remarks struct {
 	ran, blocked time.Duration
 	converted    map[string]string
 	inputs       []string
+	services     []string
 }
 
 // withRemarks is read that also returns the worker's remarks.
@@ -152,13 +155,14 @@ func (a answer) withRemarks(out any) (remarks, error) {
 		return remarks{}, fmt.Errorf("read the answer of the Python worker: %w", err)
 	}
 	if line.Err != nil {
-		return remarks{}, line.Err.read()
+		return remarks{services: line.Services}, line.Err.read()
 	}
 	return remarks{
 		ran:       time.Duration(line.Ran * float64(time.Second)),
 		blocked:   time.Duration(line.Blocked * float64(time.Second)),
 		converted: line.Converted,
 		inputs:    line.Inputs,
+		services:  line.Services,
 	}, nil
 }
 

@@ -106,7 +106,7 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 	sent := time.Now()
 	err = w.do(ctx, c, timed, out)
 	if f.Op == "step" {
-		s.timing = blame.Call{Tool: timed.Tool, Began: sent, Ended: time.Now()}
+		s.timing = blame.Call{Tool: timed.Tool, Services: c.services, Began: sent, Ended: time.Now()}
 		// A call that runs alone has waited behind the other calls of its worker.
 		if !c.together && ctx.Err() == nil && !c.ended.IsZero() {
 			s.timing.Began, s.timing.Ended = c.began, c.ended

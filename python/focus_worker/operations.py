@@ -22,7 +22,7 @@ from .programs import cancel, load_program, play, used
 from .rewards.episodes import EnvNeeded
 from .rewards.function import Reward
 from .rewards.loading import load_reward
-from .runtime import inputs, versions
+from .runtime import inputs, services, versions
 from .runtime.blame import LOADS, unknown_types
 from .runtime.calls import Call, Limit, Randomness
 from .runtime.files import files_of_job
@@ -86,6 +86,7 @@ async def load_code(frame: Frame) -> Mapping[str, object]:
         OPERATIONS.update(loading.OPERATIONS)
         return await loading.load(call, frame)
     if frame["kind"] == "environment":
+        services.watch()
         watch = Watch() if frame.get("watch") else None
         with watch or nullcontext():
             name, e = await load_environment(call, frame)

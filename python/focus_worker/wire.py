@@ -147,11 +147,16 @@ class Wire:
                 line["converted"] = frame["converted"]
             if inputs.NEW and frame["op"] in ("score", "open", "step", "outcome", "play", "begin"):
                 line["inputs"] = inputs.news()
+            if "services" in frame:
+                line["services"] = frame["services"]
             if frame.get("timed"):
                 line["ran"] = round(frame.get("ran", 0.0), 3)
             answer = to_json({"id": frame["id"], **line})
         except BaseException as error:  # noqa: BLE001 - also SystemExit, and Limit
-            answer = to_json({"id": frame["id"], "err": describe(error)})
+            line = {"err": describe(error)}
+            if "services" in frame:
+                line["services"] = frame["services"]
+            answer = to_json({"id": frame["id"], **line})
         if frame.get("starved"):
             answer = answer[:-1] + ', "starved": true}'
         STOPS.pop(frame["id"], None)

@@ -23,8 +23,16 @@ const (
 type Call struct {
 	Tool  string
 	Input []byte
+	// Services has the addresses that the call is known to have used, with the latest at the end.
+	Services []string
 	// Began and Ended leave out the time in a queue, as far as it is known.
 	Began, Ended time.Time
+}
+
+// to returns the call under a name that only the calls of its tool to one service have.
+func (c Call) to(service string) Call {
+	c.Tool += " to " + service
+	return c
 }
 
 // Ledger decides who has caused an error that the model and a service can both cause: a status such as 500, or a call
@@ -100,6 +108,9 @@ func (l *Ledger) find(c Call) (*toolRecord, uint64) {
 	if len(l.calls) >= maxRemembered {
 		clear(l.calls)
 	}
+	if len(l.tools) >= maxRemembered { // the model can choose the services
+		clear(l.tools)
+	}
 	tool := l.tools[c.Tool]
 	if tool == nil {
 		tool = &toolRecord{failing: map[uint64]time.Time{}, hung: map[string]hang{}}
@@ -115,6 +126,13 @@ func (l *Ledger) find(c Call) (*toolRecord, uint64) {
 func (l *Ledger) Worked(c Call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.worked(c)
+	for _, service := range c.Services {
+		l.worked(c.to(service))
+	}
+}
+
+func (l *Ledger) worked(c Call) {
 	tool, key := l.find(c)
 	if c.Began.After(tool.began) {
 		tool.began = c.Began
@@ -130,11 +148,16 @@ func (l *Ledger) Worked(c Call) {
 }
 
 // Failed judges a call whose error is [Finding].Disputed. It returns nil if the model is to blame, because the call
-// keeps failing while other calls of its tool work. Otherwise it returns err as an Outage, or asks for another try.
+// keeps failing while other calls of its tool work, with the same service if that is known. Otherwise it returns err as
+// an Outage, or asks for another try.
 func (l *Ledger) Failed(ctx context.Context, c Call, err error) error {
 	t, _ := ctx.Value(triesKey{}).(*tries)
 	if t == nil {
 		return Mark(Outage, err)
+	}
+	// A call that works with a cache or with another service does not show that this one is up.
+	if len(c.Services) > 0 {
+		c = c.to(c.Services[len(c.Services)-1])
 	}
 	l.mu.Lock()
 	tool, key := l.find(c)

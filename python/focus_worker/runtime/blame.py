@@ -85,7 +85,25 @@ def lacks_name(error: BaseException, outermost: BaseException) -> bool:
     module = getattr(error, "obj", None) if type(error) is AttributeError else None
     origin = read(str, lambda: cast("Any", module).__spec__.origin) if isinstance(module, ModuleType) else None
     is_installed = bool(origin) and (origin in ("built-in", "frozen") or is_library(origin))
-    return is_installed and last_operation(error) in ("LOAD_ATTR", "LOAD_METHOD")
+    return is_installed and reads_from_import(error)
+
+
+def reads_from_import(error: BaseException) -> bool:
+    """Says whether an error comes from an attribute of a name that is global or imported, as in `urllib.request`.
+
+    Any other value can be a module by the model's choice, as the result of `eval("math")` is.
+    """
+    at = innermost(error)
+    attribute = ("LOAD_ATTR", "LOAD_METHOD")
+    if not at or operation(at) not in attribute:
+        return False
+    steps = [step for step in dis.get_instructions(at.tb_frame.f_code) if step.opname != "EXTENDED_ARG"]
+    imported = [after.argval for step, after in itertools.pairwise(steps) if step.opname.startswith("IMPORT_")]
+    base = next(step for step in reversed(steps) if step.offset < at.tb_lasti and step.opname not in attribute)
+    # One instruction can handle two local variables, and the second is then the one that is read.
+    name = base.argval[-1] if isinstance(base.argval, tuple) and base.argval else base.argval
+    is_imported = any(name == stored or isinstance(stored, tuple) and name == stored[0] for stored in imported)
+    return base.opname in ("LOAD_GLOBAL", "LOAD_NAME") or "LOAD_" in base.opname and is_imported
 
 
 def package_of(frame: FrameType) -> str:
@@ -211,10 +229,15 @@ def causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
 
 def raised_by_handler(error: BaseException, handled: BaseException) -> bool:
     """Says whether an error comes from a raise statement in the function that has caught the handled error."""
-    at, caught = error.__traceback__, handled.__traceback__
+    at, caught = innermost(error), handled.__traceback__
+    return bool(at and caught and at.tb_frame is caught.tb_frame and operation(at) == "RAISE_VARARGS")
+
+
+def innermost(error: BaseException) -> TracebackType | None:
+    at = error.__traceback__
     while at and at.tb_next:
         at = at.tb_next
-    return bool(at and caught and at.tb_frame is caught.tb_frame and operation(at) == "RAISE_VARARGS")
+    return at
 
 
 def operation(at: TracebackType) -> str:
@@ -225,9 +248,7 @@ def operation(at: TracebackType) -> str:
 
 def last_operation(error: BaseException) -> str:
     """Returns the instruction that failed in the innermost frame."""
-    at = error.__traceback__
-    while at and at.tb_next:
-        at = at.tb_next
+    at = innermost(error)
     return operation(at) if at else ""
 
 

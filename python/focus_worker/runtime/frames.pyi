@@ -25,6 +25,7 @@ class Frame(SentFrame, total=False):
     blocked: float  # the part of `ran` in which it has not used the CPU
     waits: list[list[float]]  # the start of each wait for a sandbox, and its end once it has ended
     starved: bool  # its code has run out of memory, file descriptors or threads
+    services: list[str]  # for `step`: each host:port that its code has called, with the latest at the end
     short: OSError  # the host has run out of something for a sandbox
     elsewhere: bool  # its code needs a sandbox, which this process may not make
     inspected: list[object]  # for `load`: the objects of an environment that are released at its end

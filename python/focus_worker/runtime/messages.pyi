@@ -16,6 +16,7 @@ class AnswerLine(TypedDict):
     blocked: NotRequired[float]
     converted: NotRequired[Mapping[str, str] | None]
     inputs: NotRequired[Sequence[str] | None]
+    services: NotRequired[Sequence[str] | None]
 
 # env/python.message, which Go reads.
 class AnswerMessage(TypedDict):
