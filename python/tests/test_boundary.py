@@ -238,6 +238,14 @@ class Boundary(ObjectTest):
         (warning,) = self.converted("run")
         self.assertRegex(warning, r"returned \(0\.\d+, 1\) as its score.* first value")
 
+    def test_a_named_tuple_gives_its_score_by_name(self):
+        for field in ("reward", "score"):
+            with self.subTest(field):
+                verdict = collections.namedtuple("Verdict", ["passed", field])(True, 0.25)
+                run = self.played(reward=lambda response, verdict=verdict: verdict, tasks=["Go on."], out=field)
+                self.assertEqual(run.summary()["mean_reward"], 0.25)
+                self.assertEqual(self.converted(field), [])
+
     def test_numbers_and_flags_of_arrays_count_as_those_of_python(self):
         def rows(make):
             class Env(Walk):

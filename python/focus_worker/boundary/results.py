@@ -59,6 +59,10 @@ def split_result(function: object, value: object, key: object) -> tuple[object, 
             if name in value:
                 return value[name], {k: v for k, v in value.items() if k != name}
         raise NoScore(function, text_of(value), "a dict needs the key `score`")
+    if isinstance(value, tuple):
+        for field in ("reward", "score"):
+            if field in getattr(value, "_fields", ()):
+                return getattr(value, field), {}
     if isinstance(value, (tuple, list)) and value:
         # verl takes the first value too. A text or a dict after it explains the score, but a number could be the score.
         if not all(isinstance(rest, (str, dict, type(None))) for rest in value[1:]):
