@@ -35,7 +35,9 @@ func TestAToolWithoutAChosenLimitMayWait(t *testing.T) {
 			return tr, err
 		}
 		job := blame.WithOutageWait(t.Context(), &blame.OutageWait{})
-		a, b, c := blame.WithTries(job, "a"), blame.WithTries(job, "b"), blame.WithTries(job, "c")
+		a := blame.WithTries(job, "a")
+		b := blame.WithTries(job, "b")
+		c := blame.WithTries(job, "c")
 
 		tr, err := play(a, "120")
 		require.NoError(t, err)

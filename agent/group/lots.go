@@ -41,7 +41,8 @@ func rolloutsBelow(t *search.Tree, numbers credit.Tree) map[search.NodeID]int {
 // lotsOf returns the lots that a rollout has survived, and what it adds to a mean reward. That is nil if it has met no
 // lot.
 func (c Converter) lotsOf(t *search.Tree, end *search.Node, below map[search.NodeID]int) (lots []dataset.LotInfo, estimated *float64) {
-	earned, sum, weight := 0.0, 0.0, 1.0
+	var earned, sum float64
+	weight := 1.0
 	for _, id := range t.Branch(end.ID) {
 		if n := t.Node(id); n.Chance() != 0 && !n.Expansion.Stopped {
 			// A survivor stands for 1/chance − 1 stopped paths. Each of those is one rollout in a mean, so the rollouts

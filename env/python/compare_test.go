@@ -130,7 +130,10 @@ func TestASafetyLimitEndsTheRolloutWithItsScore(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
 	h := newHost(t, 1, 0)
-	h.cfg.Limit, h.cpuLimit, h.tick, h.grace = 2*time.Second, 200*time.Millisecond, 100*time.Millisecond, 2*time.Second
+	h.cfg.Limit = 2 * time.Second
+	h.cpuLimit = 200 * time.Millisecond
+	h.tick = 100 * time.Millisecond
+	h.grace = 2 * time.Second
 	work := faultyShopIn(t, h)
 	for do, tries := range map[string]int{"loop": 1, "sleep": 2, "deaf": 2} {
 		ofRollout := blame.WithTries(t.Context(), "task")

@@ -68,10 +68,10 @@ func wordsOfFlag(f *pflag.Flag) (words []string) {
 		}
 		return words
 	}
-	switch value := f.Value.String(); {
-	case f.NoOptDefVal == "":
+	switch value := f.Value.String(); f.NoOptDefVal {
+	case "":
 		return []string{name, value}
-	case f.NoOptDefVal == value:
+	case value:
 		return []string{name}
 	default:
 		return []string{name + "=" + value}

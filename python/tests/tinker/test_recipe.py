@@ -16,6 +16,7 @@ from small_server import SmallServer
 STEPS, GROUPS = 3, 2
 # The rollouts of each group differ in their rewards, so each task has a gradient.
 REWARD = "import random\n\ndef score(response):\n    return random.random()\n"
+SCORED = "reward=[score.py, {kind: env, weight: 0}]"
 
 
 class RecipeTest(unittest.TestCase):
@@ -50,7 +51,7 @@ class RecipeTest(unittest.TestCase):
 
     def test_each_task_is_trained_once_despite_crashes(self):
         (self.folder / "score.py").write_text(REWARD)
-        flags = ["--steps", str(STEPS), "--set", f"tasks.count={STEPS * GROUPS}", "--set", "reward=score.py"]
+        flags = ["--steps", str(STEPS), "--set", f"tasks.count={STEPS * GROUPS}", "--set", SCORED]
         self.train("optim_step:1", *flags)  # before the first checkpoint
         self.train("save_state:2", *flags)  # the service has step 2, and the job's state is that of step 1
         printed = self.train("never", *flags)
@@ -66,7 +67,7 @@ class RecipeTest(unittest.TestCase):
     def test_the_gradient_of_a_dead_process_is_not_trained_on_skyrls_server(self):
         self.server.divides = True
         (self.folder / "score.py").write_text(REWARD)
-        flags = ["--skyrl", "--steps", "2", "--set", "reward=score.py", "--set", "agent.max_steps=1"]
+        flags = ["--skyrl", "--steps", "2", "--set", SCORED, "--set", "agent.max_steps=1"]
         # The second process begins a new training, and the third one loads step 1.
         for crash in "forward_backward:1", "forward_backward:2", "never":
             self.train(crash, *flags)
@@ -84,7 +85,7 @@ class RecipeTest(unittest.TestCase):
 
     def test_a_batch_without_a_gradient_moves_no_weights(self):
         (self.folder / "score.py").write_text("def score(response):\n    return 1\n")
-        printed = self.train("never", "--steps", "1", "--staleness", "0", "--set", "reward=score.py")
+        printed = self.train("never", "--steps", "1", "--staleness", "0", "--set", SCORED)
         self.assertIn("step 1  reward 1.00", printed)
         self.assertEqual(self.final_training().steps, [])
 

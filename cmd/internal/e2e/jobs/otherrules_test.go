@@ -86,7 +86,8 @@ func TestACompleteEvaluationOfTheLastReleaseKeepsItsResult(t *testing.T) {
 
 func TestReuseCutsAndContinuesReplies(t *testing.T) {
 	file := jobFile(t, "{tasks: {count: 3}, env: calculator, policy: tinylm, search: {kind: group, size: 2}, agent: {max_steps: 1, final_answer: false}}")
-	short, long, cut, continued := newDir(t), newDir(t), newDir(t), newDir(t)
+	short, long := newDir(t), newDir(t)
+	cut, continued := newDir(t), newDir(t)
 	wantCut := ran(t, file, "--out", short, "--set", "agent.max_tokens=5")
 	ran(t, file, "--out", long, "--set", "agent.max_tokens=5000")
 

@@ -33,7 +33,8 @@ func AddInputs(claim *Claim, dir string, paths []string) error {
 		return err
 	}
 	for _, path := range paths {
-		if path = nearby(path); sums[path] == "" {
+		path = nearby(path)
+		if sums[path] == "" {
 			sums[path] = sumOfInput(path)
 		}
 	}

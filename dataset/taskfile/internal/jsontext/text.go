@@ -33,13 +33,13 @@ func Compact(text string) (string, error) {
 	for rest := skipSpace(text); rest != ""; {
 		token := rest[:tokenLen(rest)]
 		rest = skipSpace(rest[len(token):])
-		switch {
-		case token == "{" || token == "[":
+		switch token {
+		case "{", "[":
 			depth++
 			if depth > MaxDepth {
 				return "", ErrDeep
 			}
-		case token == "}" || token == "]":
+		case "}", "]":
 			depth--
 		default:
 			token = inJSON(token)
