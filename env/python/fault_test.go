@@ -26,6 +26,7 @@ func TestWhatBreaksIsNoScore(t *testing.T) {
 		{"not a number", "return float('nan')", "reward_not_a_number", "score.py:2: "},
 		{"infinity", "return float('inf')", "reward_not_a_number", "score.py:2: "},
 		{"text", "return 'good'", "reward_not_a_number", "score.py:2: "},
+		{"text with a number", "return '1'", "reward_not_a_number", "score.py:2: "},
 		{"sleeps", "import time; time.sleep(60)", "reward_time_limit", "score.py:4: "},
 		{"a regex that never ends", "import re; re.match('(a+)+b', 'a' * 60)", "reward_time_limit", "score.py:4: "},
 		{"catches everything", "\n        while True:\n            try: import time; time.sleep(0.01)\n            except: pass", "reward_time_limit", "score.py: took over 1s and had to be killed"},
@@ -68,7 +69,6 @@ func TestWhatWorks(t *testing.T) {
 	}{
 		{"None does not apply", "return None", nil, ""},
 		{"a boolean", "return True", &one, ""},
-		{"text with a number", "return '1'", &one, ""},
 		{"a tuple", "return 1, 'why'", &one, ""},
 		{"more than a score", "return {'score': 1, 'found': 'x'}", &one, `{"found":"x"}`},
 		{"more, but not as JSON", "return {'score': 1, 'found': {1, 2}}", &one, `{"found":"{1, 2}"}`},

@@ -200,7 +200,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err != nil {
 		return s, nil, err
 	}
-	ctx = context.WithValue(ctx, stepKey{}, stepOf{env: e, action: a})
+	ctx = withStep(ctx, stepOf{env: e, action: a})
 	next, tr, err := step(h.tools, ctx, s, a)
 	if err != nil {
 		return s, nil, h.lost(ctx, err)

@@ -30,7 +30,7 @@ func (h *held) judged(ctx context.Context, tool string, input []byte, act func(c
 	call := blame.Call{Tool: tool, Input: input, Began: time.Now()}
 	step, _ := ctx.Value(stepKey{}).(stepOf)
 	step.shown = new(string)
-	ctx = context.WithValue(ctx, stepKey{}, step)
+	ctx = withStep(ctx, step)
 	r, err := act(ctx)
 	call.Ended = time.Now()
 	if d, ok := errors.AsType[disputed](err); ok {

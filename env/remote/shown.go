@@ -26,6 +26,10 @@ type stepOf struct {
 	shown *string
 }
 
+func withStep(ctx context.Context, step stepOf) context.Context {
+	return context.WithValue(ctx, stepKey{}, step)
+}
+
 // Shown returns the text of a server's error as the model may read it, without secrets. The first
 // error of each kind also becomes a warning, because it can be an outage whose words focus does not know.
 // A session calls Shown for an error that it returns as a [Result] and not with [env.Refuse].

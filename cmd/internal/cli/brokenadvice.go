@@ -15,8 +15,8 @@ import (
 type brokenAdvice struct {
 	// goOn returns the sentence for going on with a value of a key on_error.
 	goOn func(key, value string) string
-	// afterMending is the sentence for changed code. A command stands at its end, so that it can be copied.
-	afterMending string
+	// afterFix is the sentence for changed code. A command stands at its end, so that it can be copied.
+	afterFix string
 }
 
 // addTo appends the advice to the stop for broken code. It returns any other error as it is.
@@ -33,7 +33,7 @@ func (a brokenAdvice) addTo(err error) error {
 		}
 		lines = append(lines, a.goOn(broken.Section+".on_error", value))
 	}
-	return advisedBroken{broken, append(lines, a.afterMending)}
+	return advisedBroken{broken, append(lines, a.afterFix)}
 }
 
 // advisedBroken is the stop for broken code with its advice. Each sentence has a line of its own.
@@ -50,7 +50,7 @@ func brokenAdviceForRun(c *cobra.Command, dir string) brokenAdvice {
 		goOn: func(key, value string) string {
 			return fmt.Sprintf("To go on with %s, run the same command with --resume --set %s", value, shellWord(key)+"="+value)
 		},
-		afterMending: "With mended code, this command uses the model's replies again: " + reuseCommand(c, dir, dir),
+		afterFix: "After you fix the code, this command uses the model's replies again: " + reuseCommand(c, dir, dir),
 	}
 }
 
@@ -59,7 +59,7 @@ func brokenAdviceForPlay(dir string) brokenAdvice {
 		goOn: func(key, value string) string {
 			return fmt.Sprintf("To go on with %s, call play again with out=%q, set={%q: %q}", value, dir, key, value)
 		},
-		afterMending: fmt.Sprintf("With mended code, play uses the model's replies again if you pass reuse=%q and another out", dir),
+		afterFix: fmt.Sprintf("After you fix the code, play uses the model's replies again if you pass reuse=%q and another out", dir),
 	}
 }
 
@@ -68,16 +68,16 @@ func brokenAdviceForTraining() brokenAdvice {
 		goOn: func(key, value string) string {
 			return fmt.Sprintf("To go on with %s, start the training again with the key %s=%s", value, key, value)
 		},
-		afterMending: "With mended code, give the training a new `out`",
+		afterFix: "After you fix the code, give the training a new `out`",
 	}
 }
 
 func (o evalOptions) brokenAdvice() brokenAdvice {
-	advice := brokenAdvice{afterMending: "With mended code, start the evaluation again"}
+	advice := brokenAdvice{afterFix: "After you fix the code, start the evaluation again"}
 	flags := "--set"
 	if o.out != "" {
 		flags = "--resume --set"
-		advice.afterMending += " with another --out"
+		advice.afterFix += " with another --out"
 	}
 	advice.goOn = func(key, value string) string {
 		return fmt.Sprintf("To go on with %s, run the same command with %s %s", value, flags, shellWord(key)+"="+value)
@@ -91,6 +91,6 @@ func AdviseJobInGo(err error, dir string) error {
 		goOn: func(_, value string) string {
 			return fmt.Sprintf("For %s, set Job.OnError = %[1]q, or the key on_error of a part in Job.Keys", value)
 		},
-		afterMending: fmt.Sprintf("Choose another folder. With Job.Reuse = %q, the new run takes the replies of this one", dir),
+		afterFix: fmt.Sprintf("Choose another folder. With Job.Reuse = %q, the new run takes the replies of this one", dir),
 	}.addTo(err)
 }

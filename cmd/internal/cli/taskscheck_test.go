@@ -21,7 +21,7 @@ func TestTasksChecksEveryRow(t *testing.T) {
 	code, out, errs := focus(t, "tasks", file, "--check")
 	require.Equal(t, ExitRefused, code, errs)
 	require.Regexp(t, `b.jsonl:1.*no correct answer.*\n.*b.jsonl:2: not JSON.*\nrows: 1202, bad: 2\n$`, out)
-	require.Contains(t, errs, "b.jsonl:1: the prompt has the text of control tokens")
+	require.Contains(t, errs, "b.jsonl:1: the prompt has control tokens such as [INST]")
 
 	code, out, errs = focus(t, "tasks", file, "--check", "--json", "--set", "tasks.skip_bad_rows=true")
 	require.Zero(t, code, errs)

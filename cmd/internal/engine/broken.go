@@ -47,7 +47,7 @@ func (e *BrokenError) Error() string {
 	case e.OnlySkip:
 		return text + "\nNothing proves that such a rollout deserves 0, so `on_error: zero` does not apply. " + skip
 	}
-	return text + "\nMend the code, or choose what such a rollout gets: `on_error: zero` gives it 0, and " + skip
+	return text + "\nFix the code, or choose what such a rollout gets: `on_error: zero` gives it 0, and " + skip
 }
 
 // IsBroken reports whether broken code has stopped a job, so that a restart would stop again.

@@ -63,6 +63,12 @@ func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow)
 	l, d := p.newLive(ctx)
 	defer func() {
 		l.Gather()
+		// Without a policy, nothing decides whether a chat template in the rows is one too many.
+		for _, s := range l.Sources {
+			if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
+				p.Warnings.WarnEach(notice.TaskGuess, p.gatherFromTasks(set, p.Warnings)...)
+			}
+		}
 		err = p.withSourceName(errors.Join(err, l.Close()))
 	}()
 	if err := l.addSource(p, d); err != nil {

@@ -29,15 +29,31 @@ type Wait struct {
 	Err   error
 }
 
-type outageWaitKey struct{}
+// scope is what a context says about the job and the rollout that a call belongs to.
+type scope struct {
+	inJob  bool
+	outage *OutageWait
+	tries  *tries
+}
+
+type scopeKey struct{}
+
+func scopeOf(ctx context.Context) scope {
+	s, _ := ctx.Value(scopeKey{}).(scope)
+	return s
+}
+
+func withScope(ctx context.Context, s scope) context.Context {
+	return context.WithValue(ctx, scopeKey{}, s)
+}
 
 // WithOutageWait lets [Await] wait under ctx.
 func WithOutageWait(ctx context.Context, outage *OutageWait) context.Context {
-	return context.WithValue(ctx, outageWaitKey{}, outage)
+	return withScope(ctx, scope{outage: outage, inJob: true, tries: scopeOf(ctx).tries})
 }
 
 // InJob reports whether ctx belongs to a running job, whose engine acts on verdicts.
-func InJob(ctx context.Context) bool { return ctx.Value(outageWaitKey{}) != nil }
+func InJob(ctx context.Context) bool { return scopeOf(ctx).inJob }
 
 // Await calls try, and calls it again as long as its error is [Gone]. When the [OutageWait] of ctx is
 // over, it returns an error that is also [ErrStillGone]. If ctx has no OutageWait, as before the start
@@ -50,7 +66,7 @@ func AwaitBesidePauses(ctx context.Context, paused func() time.Duration, try fun
 	if !worthWaiting(err) {
 		return err
 	}
-	outage, _ := ctx.Value(outageWaitKey{}).(*OutageWait)
+	outage := scopeOf(ctx).outage
 	if outage == nil || outage.Limit <= 0 {
 		return err
 	}

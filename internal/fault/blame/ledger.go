@@ -77,12 +77,12 @@ type failures struct {
 	first Call
 }
 
-type triesKey struct{}
-
 // WithTries returns the context for all tries of one rollout of a task. Without it nobody would try again, so a
 // [Ledger] decides at the first failure.
 func WithTries(ctx context.Context, task string) context.Context {
-	return context.WithValue(ctx, triesKey{}, &tries{task: task})
+	s := scopeOf(ctx)
+	s.tries = &tries{task: task}
+	return withScope(ctx, s)
 }
 
 // note counts a failure of a call, and returns all so far.
@@ -151,7 +151,7 @@ func (l *Ledger) worked(c Call) {
 // keeps failing while other calls of its tool work, with the same service if that is known. Otherwise it returns err as
 // an Outage, or asks for another try.
 func (l *Ledger) Failed(ctx context.Context, c Call, err error) error {
-	t, _ := ctx.Value(triesKey{}).(*tries)
+	t := scopeOf(ctx).tries
 	if t == nil {
 		return Mark(Outage, err)
 	}
@@ -225,7 +225,7 @@ func (l *Ledger) awaitOthers(ctx context.Context, first Call) bool {
 // Hung judges a call that has waited until its safety limit. It returns nil if the model is to blame. Otherwise it
 // returns err as an outage, because unrelated calls hang too, or it asks for another try.
 func (l *Ledger) Hung(ctx context.Context, c Call, err error) error {
-	t, _ := ctx.Value(triesKey{}).(*tries)
+	t := scopeOf(ctx).tries
 	if t == nil {
 		return nil
 	}
@@ -270,7 +270,7 @@ func (l *Ledger) hasUnrelated(task string, own hang) bool {
 
 // outageLimit returns the job's run.outage_wait, or 0 outside a job.
 func outageLimit(ctx context.Context) time.Duration {
-	if outage, _ := ctx.Value(outageWaitKey{}).(*OutageWait); outage != nil {
+	if outage := scopeOf(ctx).outage; outage != nil {
 		return outage.Limit
 	}
 	return 0

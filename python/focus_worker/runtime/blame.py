@@ -84,7 +84,7 @@ def lacks_name(error: BaseException, outermost: BaseException) -> bool:
     # `import urllib` does not import urllib.request. With getattr, the model can have given the name.
     module = getattr(error, "obj", None) if type(error) is AttributeError else None
     origin = read(str, lambda: cast("Any", module).__spec__.origin) if isinstance(module, ModuleType) else None
-    is_installed = bool(origin) and (origin in ("built-in", "frozen") or is_library(origin))
+    is_installed = origin is not None and (origin in ("built-in", "frozen") or is_library(origin))
     return is_installed and reads_from_import(error)
 
 

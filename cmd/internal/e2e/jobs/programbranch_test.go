@@ -109,7 +109,7 @@ func (d *diary) Write(text []byte) (int, error) {
 
 // naming is the reward of the tests, with a turn for rewind.
 func naming(turn func() int) reward.Reward {
-	return reward.Reward{Name: "names", Score: func(_ context.Context, samples []reward.Sample) (out []reward.Score) {
+	return reward.Reward{Name: "names", ReadsEnv: true, Score: func(_ context.Context, samples []reward.Sample) (out []reward.Score) {
 		for _, s := range samples {
 			out = append(out, reward.Score{Value: s.Outcome, Extra: fmt.Appendf(nil, `{"mistake_turn": %d}`, turn())})
 		}

@@ -205,14 +205,16 @@ async def play(row, base_url, api_key):
     return {"good": len(row["answer"]), "none": None, "text": "five"}[row["id"]]
 """
         run = {"retries": -1, "give_up_after": -1}
-        rows = self.play(self.job(code, ["good", "raises", "none", "text"], "path", run=run))
+        rows = self.play(self.job(code, ["good", "raises"], "path", run=run))
         rows |= self.play(self.job(code, ["late"], "path", {"timeout": "2s"}, run=run), out="late")
-        self.assertEqual(
-            {name: row["reward"] for name, row in rows.items()},
-            {"good": 6, "raises": 0, "late": 0, "none": None, "text": None},
-        )
+        self.assertEqual({name: row["reward"] for name, row in rows.items()}, {"good": 6, "raises": 0, "late": 0})
         self.assertEqual([rows[name]["stop_reason"] for name in ("raises", "late")], ["program_failed", "time_limit"])
         self.assertIn("raise player.timeout", self.output)
+        for name in "none", "text":
+            command = [FOCUS, "run", self.job(code, [name], "path", run=run), "--out", self.dir / name]
+            done = subprocess.run(command, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 5, done.stderr)
+            self.assertIn("the agent program gave no score", done.stderr)
 
     def test_one_worker_plays_a_thousand_rollouts_at_once(self):
         code = """

@@ -38,7 +38,7 @@ func notesOf(t *testing.T, m contexts.Manager, item, reply string) []Notes {
 		replies = replies[1:]
 		return append(ids, scripted.IMEnd), nil
 	})
-	config := agent.Config{Policy: model, Env: shop, Context: m, MaxSteps: 2}
+	config := agent.Config{Policy: model, Env: shop, Context: m, MaxSteps: 2, MaxFoldFailures: 1}
 	config.ForceFolds = true // a guided fold would wait for a second turn
 	a, err := agent.New(config)
 	require.NoError(t, err)
