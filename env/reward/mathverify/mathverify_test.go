@@ -118,10 +118,10 @@ func TestFormsOfTheTruth(t *testing.T) {
 }
 
 func TestAnEndlessComparisonIsTheFaultOfTheReply(t *testing.T) {
-	got := score(t, open(t, time.Second), `\boxed{9^{9^{9^{9}}}}`, 1).Failure
-	require.NotNil(t, got)
-	assert.Equal(t, reward.CauseTimeLimit, got.Cause)
-	assert.Equal(t, rollout.FailureTask, got.Class)
+	got := score(t, open(t, time.Second), `\boxed{9^{9^{9^{9}}}}`, 1)
+	require.Nil(t, got.Failure)
+	assert.Equal(t, new(0.0), got.Value)
+	assert.Contains(t, string(got.Extra), reward.CauseTimeLimit)
 }
 
 func TestAMissingPackageIsRefused(t *testing.T) {

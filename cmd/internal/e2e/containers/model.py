@@ -124,7 +124,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         write_tokenizer(Path(folder))
         url = f"http://127.0.0.1:{model.server_port}"
-        policy = json.dumps({"kind": "vllm", "url": url, "tokenizer": folder})
+        policy = json.dumps({"kind": "vllm", "url": url, "tokenizer": folder, "template": "chatml"})
         command = ["focus", *sys.argv[1:], "--set", f"policy={policy}"]
         resumes = model.kill
         code = model.play(command)

@@ -55,7 +55,8 @@ class JobTest(unittest.TestCase):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
-        self.policy = {"kind": "vllm", "url": f"http://127.0.0.1:{server.server_port}", "tokenizer": str(self.home)}
+        url = f"http://127.0.0.1:{server.server_port}"
+        self.policy = {"kind": "vllm", "url": url, "tokenizer": str(self.home), "template": "chatml"}
         self.env = {**os.environ, "PROVIDER_API_KEY": KEY, "PYTHONPATH": str(ROOT / "internal/sandbox/testdata/rented")}
         self.env["PYTHONDONTWRITEBYTECODE"] = "1"
 
