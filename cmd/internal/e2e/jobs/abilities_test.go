@@ -263,7 +263,7 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 			`b'{"model": "m", "messages": [{"role": "user", "content": "Hi"}]}', ` +
 			`{"Content-Type": "application/json", "Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]})); open("a", "w")`
 		slowtest.NeedPython(t)
-		live, _, err := openJob(t, withWrappers(), "Done.", fmt.Sprintf("%s, player: {kind: program, command: [python3, -c, %q]}", keys, script))
+		live, _, err := openJob(t, withWrappers(), "Done.", fmt.Sprintf("%s, warnings: {env-wrapper: ignore}, player: {kind: program, command: [python3, -c, %q]}", keys, script))
 		require.NoError(t, err)
 		sum, err := live.Run(t.Context(), job.Options{Out: newDir(t)})
 		require.NoError(t, err)

@@ -67,7 +67,7 @@ func TestEvalOfDataSet(t *testing.T) {
 {"prompt": "broken", "answer": "", "level": "odd"}
 `), 0o600))
 	require.NoError(t, os.WriteFile(score, []byte("def score(response, answer):\n    return {'2': 1.0, '3': 0.0}[answer]\n"), 0o600))
-	file := jobFile(t, "tasks: "+rows+"\nreward: "+score+"\npolicy: tinylm\nagent: {max_tokens: 8}\nrun: {give_up_after: -1}\n")
+	file := jobFile(t, "tasks: "+rows+"\nreward: {path: "+score+", on_error: skip}\npolicy: tinylm\nagent: {max_tokens: 8}\nrun: {give_up_after: -1}\n")
 	r, _, errs := evaluated(t, file, "--by", "level", "--rollouts", "2")
 	one := r.Results[0]
 	require.Equal(t, []int{2, 6, 2}, []int{one.Problems, one.Scored, one.Unscored}, "a reward that broke is not counted as 0")

@@ -50,7 +50,7 @@ func TestARowKeepsItsRewardAndAMeanCountsASurvivorForTheStopped(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			out := newDir(t)
-			sum := ran(t, walkingJob(t, threeSteps, ""), lotSearch(t, "0.25"), c.flag, "--out", out)
+			sum := ran(t, walkingJob(t, threeSteps, ""), lotSearch(t, "0.25"), c.flag, "--set=warnings.env-reward-unused=ignore", "--out", out)
 			stopped := sum.Stops[rollout.StopLot]
 			require.True(t, stopped > 0 && stopped < 16, stopped)
 			for _, row := range rowsOfRun(t, out) {

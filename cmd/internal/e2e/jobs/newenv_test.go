@@ -81,7 +81,7 @@ func TestRewardThatRaises(t *testing.T) {
 	require.Contains(t, out, "broke for 24, which are scored 0")
 	require.Contains(t, errs, "score.py:2: ")
 
-	code, out, errs = focus(t, "run", job, "--out", "none", "--set", "reward=score.py")
+	code, out, errs = focus(t, "run", job, "--out", "none", "--set", "reward={path: score.py, on_error: skip}")
 	require.Equal(t, cmd.ExitGaveUp, code)
 	require.Contains(t, out, "for 24 of them the reward broke")
 	require.Contains(t, errs, "score.py:2: ")

@@ -239,7 +239,7 @@ func TestPythonSearchTakesNoFailureForAZero(t *testing.T) {
 
 func TestPythonSearchLeavesNoHalfTree(t *testing.T) {
 	s := newSearcher(t, "raises_after_a_mistake")
-	sum := s.playWithFailures()
+	sum := s.playWithFailures("warnings.method-broke=show")
 	require.Regexp(t, `searches.py:\d+.*no such move`, sum.First.Failure)
 	trees := walksOf(t, s.dir)
 	for _, tree := range trees {
