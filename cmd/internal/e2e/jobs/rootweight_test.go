@@ -102,7 +102,7 @@ func TestABuiltInSearchThatIsFarTooLargeGetsItsFactor(t *testing.T) {
 
 func TestSingleRepliesWeighAsInAGroup(t *testing.T) {
 	t.Parallel()
-	w := newWalker(t, "reward: exact, agent: {max_tokens: 16}, "+pairsThatEndEarly)
+	w := newWalker(t, "reward: exact, agent: {max_steps: 16}, "+pairsThatEndEarly)
 	for want, context := range map[int]string{3: "append_only", 6: "{kind: segments, tokens: 1}"} {
 		sum, err := w.run(t.Context(), newDir(t), "context="+context)
 		require.NoError(t, err)

@@ -33,7 +33,7 @@ func TestAStoredRunShowsTheErrorsThatItsJobHasCounted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := newDir(t)
-			printed := ran(t, walkJob(t, c.last), "--out", out, "--set", c.set)
+			printed := ran(t, walkJob(t, c.last), "--out", out, "--set", c.set, "--set", "warnings.method-broke=show")
 			require.Len(t, printed.Failures, 1)
 			stored := storedSummary(t, out)
 			assert.Equal(t, printed.Failures, stored.Failures)
