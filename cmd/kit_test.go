@@ -35,7 +35,7 @@ func sumsJob(t *testing.T) cmd.Job {
 	model := scripted.New(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 		return append(scripted.Encode(texts[uint64(c.Sampling.Seed)%uint64(len(texts))]), scripted.IMEnd), ctx.Err()
 	})
-	return cmd.Job{Agent: agent.Config{Policy: model, Env: sums, Seed: 3, MaxSteps: 6}, Keys: "tasks: {count: 4}\n", Log: io.Discard}
+	return cmd.Job{Agent: agent.Config{Policy: model, Env: sums, Seed: 3, MaxSteps: 6, MaxTokens: 512}, Keys: "tasks: {count: 4}\n", Log: io.Discard}
 }
 
 // ran runs a job in a new folder.

@@ -330,7 +330,8 @@ func TestAFuncThatCannotWorkIsRefusedAtTheStart(t *testing.T) {
 
 func TestAFuncThatFailsTrainsNothingOfItsTree(t *testing.T) {
 	var broken atomic.Pointer[rollout.TaskID]
-	run := runSearch(t.Context(), t, cmd.Job{Keys: "run: {retries: -1}", Search: search.Func{Run: func(_ context.Context, tree *search.FuncTree) error {
+	keys := strings.Replace(searchKeys, "warnings: {", "warnings: {method-broke: show, ", 1) + "run: {retries: -1}"
+	run := runKeys(t.Context(), t, cmd.Job{Keys: keys, Search: search.Func{Run: func(_ context.Context, tree *search.FuncTree) error {
 		broken.CompareAndSwap(nil, &tree.Task.ID)
 		_, err := tree.Expand(search.Fork{From: tree.Root.Times(2)})
 		if tree.Task.ID == *broken.Load() {

@@ -59,9 +59,8 @@ def cut():
 def flaky_folds():
     """A run with groups of 8, folds that cost a penalty, and rollouts without a reward."""
     folds = "context={kind: summarize, trigger: state_counter, max_interactions: 2, max_reply_tokens: 32, structured_summary: true}"
-    return play(
-        "notes", "env.limits.round_calls=2", "search={kind: group, size: 8}", "credit=grpo", folds, FLAKY, REPLACES
-    )
+    limits = "env.limits.round_calls=2", "agent.max_fold_failures=1"
+    return play("notes", *limits, "search={kind: group, size: 8}", "credit=grpo", folds, FLAKY, REPLACES)
 
 
 def proposal(job="train/job"):

@@ -196,7 +196,7 @@ class PenaltyTest(unittest.TestCase):
         notes = {"kind": "summarize", "trigger": {"kind": "turns", "every": 2}, "max_reply_tokens": 8}
         job = {"env": Walk, "policy": "tinylm", "context": notes | {"structured_summary": True} | more}
         out = self.enterContext(tempfile.TemporaryDirectory())
-        limits = {"max_steps": 20, "max_tokens": 8}
+        limits = {"max_steps": 20, "max_tokens": 8, "max_fold_failures": 1}
         (group,) = play(job, agent=limits, search={"size": 2}, tasks=["Walk on."], out=out, quiet=True).groups()
         return group
 

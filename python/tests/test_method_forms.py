@@ -345,7 +345,8 @@ class Programs(Forms):
             ({"a": Thing()}, NAMED, '{"a": "Thing"}'),
             ({(1, 2): 3}, NAMED, "{(1, 2): 3}"),
         ]
-        self.check(table, lambda value: self.returning(value, reward=lambda episode: 1).output, "program returned")
+        keys = {"reward": lambda episode: 1, "warnings": {"env-reward-unused": "ignore"}}
+        self.check(table, lambda value: self.returning(value, **keys).output, "program returned")
 
     def test_the_score(self):
         table = [

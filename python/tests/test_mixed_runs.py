@@ -107,7 +107,6 @@ class MixedRunsTest(unittest.TestCase):
         expected = (8, digest(fresh), rules(fresh))
         other_job = JOB | {"policy": {"kind": "tinylm", "history": "keep"}}
         for cause, spoil in {
-            "another release": lambda: edit(FIRST / "run.json", rules=6),
             "not the same: policy": lambda: edit(FIRST / "run.json", config=other_job),
             "damaged": lambda: LOG.write_bytes(bytes(99)),
             "weights have changed": lambda: (FIRST / "weights.json").write_text('{"version": "step-1"}'),
@@ -120,6 +119,15 @@ class MixedRunsTest(unittest.TestCase):
                 run = self.play()
                 self.assertIn(cause, self.said)
                 self.assertEqual((replies(run.path)["asked"], digest(run), rules(run)), expected)
+
+    def test_the_replies_of_an_earlier_release_are_reused(self) -> None:
+        self.interrupt(3)
+        edit(FIRST / "run.json", rules=6)
+        run = self.play()
+        self.assertLess(replies(run.path)["asked"], 8)
+        found = digest(run), rules(run)
+        fresh = self.play(replace=True)
+        self.assertEqual(found, (digest(fresh), rules(fresh)))
 
     def test_other_files_in_the_same_folder_are_another_model(self) -> None:
         focus("new", "quickstart")

@@ -63,6 +63,7 @@ class SummaryTest(unittest.TestCase):
             "env.limits.round_calls=2",
             "sampling.top_k=5",
             runs.FOLDS,
+            runs.REPLACES,
             reward,
         ]
         command = [

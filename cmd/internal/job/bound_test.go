@@ -87,7 +87,7 @@ func TestTheSummarySaysWhatBoundedTheJob(t *testing.T) {
 						return new(calls).length(ctx, s)
 					}}}, nil
 				})
-				l := opened(t, r, job, "policy={kind: server}", "env={kind: python}", "reward={kind: http}", fmt.Sprint("run.concurrency=", cmp.Or(c.concurrency, 8)))
+				l := opened(t, r, job, "policy={kind: server}", "env={kind: python}", "reward={kind: http}", "warnings.env-reward-unused=ignore", fmt.Sprint("run.concurrency=", cmp.Or(c.concurrency, 8)))
 				l.starved = func() bool { return c.starved }
 				l.needsSplit = func() bool { return c.needsSplit }
 				sum, err := l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})

@@ -291,7 +291,8 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     envs = {"a": first, "b": "single"} if f["mix"] != "no" else {"a": first}
     keys: Json = {
         "seed": seed,
-        "warnings": {"reward-alone": "show"},  # the oracle knows what a reward gives to one rollout alone
+        # The oracle knows what a reward gives to one rollout alone. The column `document` only has to be large.
+        "warnings": {"reward-alone": "show", "task-misread": "show"},
         "policy": policy_keys(f, policy_url),
         "search": SEARCHES[f["search"]],
         "python": {"workers": 1, "limit": "10m"},
