@@ -88,7 +88,7 @@ class Command(unittest.TestCase):
 
     def test_runs_with_different_rewards_are_not_compared(self):
         reward = pathlib.Path(TEMP.name, "edited.py")
-        flags = f"--out={OUT / 'edited'}", f"--set=reward={reward}"
+        flags = f"--out={OUT / 'edited'}", f"--set=reward={reward}", "--set=warnings.env-reward-unused=ignore"
         reward.write_text("def score(response): return 0")
         with self.assertRaisesRegex(SystemExit, "the rewards differ in 0"):
             command(*flags)

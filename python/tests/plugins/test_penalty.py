@@ -18,6 +18,7 @@ class PenaltyTest(PluginTest):
         self.enterContext(warnings.catch_warnings(action="ignore"))
         (self.dir / "score.py").write_text(REWARD)
         keys = {"reward": "score.py", "policy": "tinylm", "agent": {"max_tokens": 1}, "search": {"size": 2}}
+        keys["credit"] = "grpo"
         self.job.write_text(json.dumps(keys))
         with Job(self.job, out=self.dir / "own") as job:
             job.play(TASKS)

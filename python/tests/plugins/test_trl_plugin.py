@@ -333,7 +333,7 @@ class TRLPluginTest(PluginTest):
 
         described = {"start_anchor": "<|im_start|>assistant\n", "fields": {"content": {"close": "[over]"}}}
         self.assertEqual(first_step(described), 1)
-        with self.assertRaisesRegex(JobError, "would give a right answer 0"):
+        with self.assertRaisesRegex(JobError, "a right answer may get 0"):
             first_step(None)
 
     def test_max_completion_length_is_that_of_trl(self):

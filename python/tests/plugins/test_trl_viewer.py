@@ -86,7 +86,10 @@ class ViewerTest(PluginTest):
         }
         args = GRPOConfig(str(self.dir), **usual | config)
         tokenizer = scripted.tokenizer_with(qwen3_chat_template) if tools else None
-        trainer = FocusTrainer(MODEL, checksums, args, Dataset.from_list(TASKS), held_out, tokenizer, tools=tools)
+        # In that tokenizer, the model's stop token is ordinary text.
+        job = {"warnings": {"model-folder": "ignore"}} if tools else None
+        tasks = Dataset.from_list(TASKS)
+        trainer = FocusTrainer(MODEL, checksums, args, tasks, held_out, tokenizer, tools=tools, job=job)
         trainer.remove_callback(PrinterCallback)
         self.addCleanup(trainer.close)
         return trainer

@@ -375,6 +375,7 @@ class VerlPluginTest(VerlTrainerTest):
             *FOLDS,
             f"teacher={{kind: tinylm, top_k: {k}}}",
             "credit={kind: combine, terms: [{method: grpo}, {method: distill}]}",
+            "warnings.teacher-temperature=ignore",  # these tests sample at 0.9
         ]
         fields = self.step(self.trainer("actor_rollout_ref.rollout.n=2", set=job))
         self.assertTrue(any(row["response_mask"].any() for row in fields))
