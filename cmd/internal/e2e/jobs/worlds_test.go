@@ -23,7 +23,7 @@ func TestWorlds(t *testing.T) {
 	const group, tree = "{kind: group, size: 3}", "{kind: puct, budget: {leaves: 4}}"
 	for _, tc := range []struct{ name, job string }{
 		{"verl", "tasks: " + rows + "\nreward: {kind: python, path: verl.utils.reward_score.gsm8k}"},
-		{"trl", "tasks: " + rows + "\nreward: {kind: python, path: trl.rewards.format_rewards}"},
+		{"trl", "tasks: " + rows + "\nreward: {kind: python, path: trl.rewards.format_rewards, compares: false}"},
 		{"reasoning-gym", "tasks: {count: 2}\nenv: {kind: python, path: reasoning_gym, name: chain_sum, args: {size: 4, seed: 1}}"},
 		{"textarena", "tasks: {count: 2}\nenv: {kind: python, path: textarena, name: GuessTheNumber-v0}"},
 		{"skyrl-gym", "tasks: " + rows + "\nenv: {kind: python, path: skyrl_gym}"},
