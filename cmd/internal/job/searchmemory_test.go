@@ -92,7 +92,7 @@ func (j *rememberingJob) text(t *testing.T) string {
 		j.path = fileOfTasks(t, rows...)
 		j.seen = map[int][]sight{}
 	}
-	return fmt.Sprintf("tasks: {path: %q, epochs: %d%s}\nreward: tested\npolicy: scripted\nsearch: remembers\nrun: {retries: -1}", j.path, j.epochs, j.more)
+	return fmt.Sprintf("tasks: {path: %q, epochs: %d%s}\nreward: tested\npolicy: scripted\nsearch: remembers\nrun: {retries: -1}\nwarnings: {method-broke: show}", j.path, j.epochs, j.more)
 }
 
 // play goes on with the run in dir. It is killed at a request, and has an outage at a call of the reward.

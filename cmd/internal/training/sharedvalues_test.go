@@ -67,7 +67,7 @@ func (d *diary) plan(t *testing.T) *job.Plan {
 	config.Register(&r.Strategies, "diary", "", func(job.Deps, struct{}) (search.Strategy, error) {
 		return search.Func{Run: d.search, UsesShared: true, PlannedRollouts: 2}.Strategy(), nil
 	})
-	p, err := job.Parse(r, "job.yaml", []byte("{tasks: {count: 24}, env: calculator, policy: model, search: diary}"), nil)
+	p, err := job.Parse(r, "job.yaml", []byte("{tasks: {count: 24}, env: calculator, policy: model, search: diary, warnings: {method-broke: show}}"), nil)
 	require.NoError(t, err)
 	return p
 }

@@ -3,6 +3,7 @@
 import ast
 import pathlib
 
+from focus_worker.runtime.blame import JobError
 from focus_worker.runtime.calls import Unsupported
 from played import Played
 
@@ -104,7 +105,7 @@ class Edits(Played):
         }
 
     def check(self, source, name, run, want):
-        """With hints, each edit gives what is wanted and no warning. Without, a warning can name a hint instead."""
+        """With hints, each edit gives what is wanted and no warning. Without, a warning or a refusal names a hint."""
         for edit, text in self.edits(source, name).items():
             with self.subTest(edit, source=source[:70]):
                 self.assertEqual(run(text, has_source=edit != "no source"), want)
@@ -115,6 +116,9 @@ class Edits(Played):
                     got = run(text, has_source=edit != "no source")
                 except Unsupported as refusal:
                     self.assertIn("env.convention", str(refusal))
+                    continue
+                except JobError as refusal:
+                    self.assertIn("type hint", str(refusal))
                     continue
                 except TypeError as error:
                     got = error
