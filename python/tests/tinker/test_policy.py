@@ -246,7 +246,8 @@ class Loss(WithServer):
     def test_undo_means_gives_the_sum_over_tokens_on_a_server_that_divides(self) -> None:
         path = self.trainer.save_weights_for_sampler("step-0").result().path
         policy = self.enterContext(TinkerPolicy(self.service.create_sampling_client(model_path=path)))
-        rows = rows_of(self.play(policy, TREES, tasks={"count": 1}, warnings={"logprobs-raw": "ignore"}))
+        accepted = {"logprobs-raw": "ignore", "env-reward-unused": "ignore"}
+        rows = rows_of(self.play(policy, TREES, tasks={"count": 1}, warnings=accepted))
         want = np.zeros(1152)
         for row in filter(trainable, rows):
             ids = row["token_ids"]
