@@ -14,12 +14,20 @@ from collections.abc import Callable
 from focus_rollouts import Episode, Run, trainable
 
 
+def penalty_of(episode: Episode, written: int) -> float:
+    """The first unusable notes after which a rollout goes on cost 0.1, and each further one half as much."""
+    unusable = written - len(episode.notes) - (episode.stop_reason == "fold_failed")
+    return sum(0.1 / 2**earlier for earlier in range(unusable))
+
+
 def check_pairs(run: Run, reward_of: Callable[[Episode], float]) -> None:
     rewards = {}
+    notes = collections.Counter(row["rollout_id"] for row in run.rows() if row["kind"] == "fold")
     for episode in run.episodes():
         rewards[episode.rollout_id] = reward_of(episode)
         assert episode.reward is not None, episode.rollout_id
         assert math.isclose(episode.reward, rewards[episode.rollout_id], abs_tol=1e-6), episode.rollout_id
+        rewards[episode.rollout_id] -= penalty_of(episode, notes[episode.rollout_id])
 
     nonzero: collections.Counter[str] = collections.Counter()
     for group in run.groups():
