@@ -223,7 +223,7 @@ func (p *Player) playUntilAnswered(ctx context.Context, x agent.Expansion, r *br
 		}
 		if err == nil && plays.Dropped() {
 			p.job.warn(notice.ProgramDeadline, fmt.Sprintf("task %s: the program gave up a request, and asked something else when it was played again. "+
-				"The slow reply is not trained, which favours short replies: let the program wait for each reply", x.Task.ID))
+				"Leaving the slow reply out would favour short replies. Let the program wait for each reply, as with `timeout=None` in its client", x.Task.ID))
 		}
 		return s, cmp.Or(stuck, err)
 	}

@@ -139,7 +139,7 @@ var (
 		"Name the agents as `focus help programs` says.")
 	ProgramDeadline = define("program-deadline",
 		"The program gave up a slow request, and asked something else when it was played again. That favours short replies.",
-		"Let the program wait for each reply, or send the same requests in each play.")
+		"Let the program wait for each reply, or send the same requests in each play.").stops()
 	RequestRefused = define("request-refused",
 		"focus refused a request of the agent program, so its rollout has no reward.",
 		"Change the request as the error says.")
