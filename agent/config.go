@@ -336,6 +336,9 @@ func (a *Agent) Abilities() policy.Abilities { return a.can }
 // Env returns the environment.
 func (a *Agent) Env() env.Env { return a.cfg.Env }
 
+// Manager returns the context manager, with its defaults filled in.
+func (a *Agent) Manager() contexts.Manager { return a.cfg.Context }
+
 // Sampling returns the sampling parameters.
 func (a *Agent) Sampling() rollout.SamplingParams { return a.cfg.Sampling }
 

@@ -66,19 +66,14 @@ func TestASecondLifeAsksOnlyTheLog(t *testing.T) {
 		}
 		return a.Run(ctx, s)
 	}
-	plain := func(e env.Env) env.Env { return e }
-	released := env.Logged //nolint:staticcheck // the released name must keep working
 	for _, c := range []struct {
 		name   string
-		wrap   func(env.Env) env.Env
 		player func(context.Context, *agent.Agent, agent.Expansion) (rollout.State, error)
 	}{
-		{"Play", plain, play},
-		{"WithLog and Run", plain, func(ctx context.Context, a *agent.Agent, x agent.Expansion) (rollout.State, error) {
+		{"Play", play},
+		{"WithLog and Run", func(ctx context.Context, a *agent.Agent, x agent.Expansion) (rollout.State, error) {
 			return run(ctx, a.WithLog(x.Log), x)
 		}},
-		{"Logged and Play", released, play},
-		{"Logged and Run", released, run},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -86,12 +81,12 @@ func TestASecondLifeAsksOnlyTheLog(t *testing.T) {
 				log, err := replies.Open(dir, replies.Header{})
 				require.NoError(t, err)
 				calls := 0
-				a, err := agent.New(agent.Config{Policy: scripted.New(scripted.Say("a", "b")), Env: c.wrap(endless{&calls}), MaxSteps: 2})
+				a, err := agent.New(agent.Config{Policy: scripted.New(scripted.Say("a", "b")), Env: endless{&calls}, MaxSteps: 2})
 				require.NoError(t, err)
 				x := agent.Expansion{Task: rollout.Task{ID: "task"}, Branch: "0", Log: log.Answers(t.Context(), "task", "0")}
 				steps := x.Log.RecordSteps("0")
 
-				end, err := c.player(replies.ForLogged(t.Context(), steps), a, x)
+				end, err := c.player(t.Context(), a, x)
 				require.NoError(t, err)
 				require.Equal(t, wantCalls, calls, "a reset, two steps and a score")
 				require.Equal(t, new(0.25), end.Settled.Outcome)
@@ -117,22 +112,18 @@ func (e halved) Abilities() env.Abilities {
 	return can
 }
 
-// In a log of release 0.3.0, the answers are those of the environment within env.Logged.
-func TestAWrapperAroundLoggedSeesTheLoggedAnswers(t *testing.T) {
+func TestAWrapperAroundTheLogSeesTheLoggedAnswers(t *testing.T) {
 	log, err := replies.Open(t.TempDir(), replies.Header{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, log.Close()) }()
 	calls := 0
-	logged := env.Logged(endless{&calls}) //nolint:staticcheck // the released name must keep working
-	a, err := agent.New(agent.Config{Policy: scripted.New(scripted.Say("a")), Env: halved{logged}, MaxSteps: 2})
-	require.NoError(t, err)
-	for _, released := range []bool{true, false} {
+	for range 2 {
 		x := agent.Expansion{Task: rollout.Task{ID: "task"}, Branch: "0", Log: log.Answers(t.Context(), "task", "0")}
 		steps := x.Log.RecordSteps("0")
-		if released {
-			x.Log = nil
-		}
-		path, err := a.Play(replies.ForLogged(t.Context(), steps), x)
+		wrapped := halved{env.WithLog(endless{&calls}, x.Log)}
+		a, err := agent.New(agent.Config{Policy: scripted.New(scripted.Say("a")), Env: wrapped, MaxSteps: 2})
+		require.NoError(t, err)
+		path, err := a.Play(t.Context(), x)
 		require.NoError(t, err)
 		require.Equal(t, new(0.125), path[0].State.Settled.Outcome)
 		require.Equal(t, 4, calls)

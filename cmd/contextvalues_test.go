@@ -18,14 +18,13 @@ import (
 // contextValues has each use of context.WithValue outside tests, with its reason. A value that is missing from a
 // context does nothing, and nobody notices. So what belongs to a job or a verdict is an argument or a field.
 var contextValues = map[string]string{
-	"policy/origin.go WithOrigin":                     "one request; WithOrigin and Policy.Generate are released",
-	"internal/turn/content/sampled.go WithSampled":    "one step; the released Env.Step takes only the action",
-	"env/remote/shown.go withStep":                    "one step; the released remote.Shown takes only a context and a text",
-	"internal/resume/replies/deprecated.go ForLogged": "one rollout; the released env.Logged takes no log",
-	"internal/fault/throttle/throttle.go withScope":   "one run of the engine, or one try in it; rewards and environments outlive it, and their released methods get only a context",
-	"internal/host/account/clock.go With":             "one expansion or group; it reaches code behind a released Player, Env or Policy, and decides no row",
-	"internal/fault/secret/set.go With":               "users' tools and rewards are built without the job, and their released methods get only a context",
-	"internal/fault/blame/await.go withScope":         "users build clients and tools without the job, and a call before its start must neither wait nor count on another try",
+	"policy/origin.go WithOrigin":                   "one request; WithOrigin and Policy.Generate are released",
+	"internal/turn/content/sampled.go WithSampled":  "one step; the released Env.Step takes only the action",
+	"env/remote/shown.go withStep":                  "one step; the released remote.Shown takes only a context and a text",
+	"internal/fault/throttle/throttle.go withScope": "one run of the engine, or one try in it; rewards and environments outlive it, and their released methods get only a context",
+	"internal/host/account/clock.go With":           "one expansion or group; it reaches code behind a released Player, Env or Policy, and decides no row",
+	"internal/fault/secret/set.go With":             "users' tools and rewards are built without the job, and their released methods get only a context",
+	"internal/fault/blame/await.go withScope":       "users build clients and tools without the job, and a call before its start must neither wait nor count on another try",
 }
 
 func TestOnlyListedValuesTravelInAContext(t *testing.T) {
@@ -42,7 +41,7 @@ func TestOnlyListedValuesTravelInAContext(t *testing.T) {
 		return err
 	}))
 	assert.ElementsMatch(t, slices.Collect(maps.Keys(contextValues)), found)
-	assert.LessOrEqual(t, len(found), 8)
+	assert.LessOrEqual(t, len(found), 7)
 }
 
 // usesOfWithValue returns the file and the function of each use, under whatever name the package is imported.

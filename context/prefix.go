@@ -11,6 +11,9 @@ import (
 	"focus/rollout"
 )
 
+// SummaryPrefix begins the message in which a [PrefixSummary] shows its summary by default.
+const SummaryPrefix = summary.Prefix
+
 // PrefixSummaryConfig configures a [PrefixSummary]. The zero value works with a policy
 // that knows its window.
 type PrefixSummaryConfig struct {

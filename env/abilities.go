@@ -146,7 +146,7 @@ type Abilities struct {
 	// uses the environment any more.
 	Close func() error
 
-	// logged says that the environment already has the log of the run, from [WithLog] or [Logged].
+	// logged says that the environment already has the log of the run, from [WithLog].
 	logged bool
 }
 

@@ -12,20 +12,16 @@ import (
 // player with a loop of its own needs it. Outside a run, and without PlayOnce, it returns e.
 func WithLog(e Env, log *replies.Answers) Env {
 	steps := log.Steps()
-	// Do not add a second log. An agent loop written for an earlier release may have logged its environment inside a
-	// wrapper of its own. The entries of its earlier runs then lack what that wrapper adds, such as a penalty, so the
-	// log must stay inside that wrapper.
+	// A player may pass an environment that has the log to an agent. A second log would record each step twice.
 	if steps == nil || e.Abilities().logged {
 		return e
 	}
-	return logged{e, func(context.Context) *replies.Steps { return steps }}
+	return logged{e, steps}
 }
 
 type logged struct {
 	Env
-	// steps returns the log of the environment's steps for a call, or nil. Only the deprecated [Logged] takes it from
-	// the context.
-	steps func(context.Context) *replies.Steps
+	steps *replies.Steps
 }
 
 func (e logged) Reset(ctx context.Context, task rollout.Task) (Start, error) {
@@ -98,19 +94,19 @@ func (e logged) Abilities() Abilities {
 	}
 	can.MistakeTurn = func(ctx context.Context, s Session) *int {
 		// If the score came from the log, the environment has never seen this session.
-		if turn, known := e.steps(ctx).LastMistake(); known {
+		if turn, known := e.steps.LastMistake(); known {
 			return turn
 		}
 		return mistakeTurn(ctx, s)
 	}
 	can.Metrics = func(ctx context.Context, s Session) rollout.Metrics {
-		if m, known := e.steps(ctx).LastMetrics(); known {
+		if m, known := e.steps.LastMetrics(); known {
 			return m
 		}
 		return metrics(ctx, s)
 	}
 	can.ScoreFailure = func(ctx context.Context, s Session) *rollout.Failure {
-		if f, known := e.steps(ctx).LastFailure(); known {
+		if f, known := e.steps.LastFailure(); known {
 			return f
 		}
 		return failure(ctx, s)
@@ -122,7 +118,7 @@ func (e logged) Abilities() Abilities {
 func (e logged) answered(ctx context.Context, what string, a rollout.Action, at Session, call func() (Session, *rollout.Transition, error)) (Session, *rollout.Transition, error) {
 	next := at
 	asked := false
-	step, err := e.steps(ctx).Answer(ctx, what, a, func() (step replies.Step, err error) {
+	step, err := e.steps.Answer(ctx, what, a, func() (step replies.Step, err error) {
 		asked = true
 		next, step.Transition, err = call()
 		if err != nil {

@@ -25,7 +25,7 @@ func stopConstants(t *testing.T) (all []rollout.StopReason) {
 	positions := token.NewFileSet()
 	var files []*ast.File
 	for _, name := range names {
-		if name == "deprecated.go" || strings.HasSuffix(name, "_test.go") {
+		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(positions, name, nil, 0)

@@ -126,7 +126,7 @@ func (p *Player) check() error {
 	refuse(s.Rewinds(), "it needs the turns of mistakes, so use cmd.Job")
 	refuse(s.Values() && p.value == nil, "it needs Config.Value")
 	refuse(s.Inner() && can.Branching() == env.RootOnly, "it branches within a rollout, but the environment can only start at the beginning")
-	refuse(s.Segments() && !cutsReplies(p.agent.Context()), "it branches within a reply, so it needs contexts.Segments")
+	refuse(s.Segments() && !cutsReplies(p.agent.Manager()), "it branches within a reply, so it needs contexts.Segments")
 	model := p.agent.Abilities()
 	// Turns that are sampled with other parameters get their target logprobs from a score at temperature 1. If the
 	// job's own parameters were different from that, the importance ratios of a trainer would be wrong.

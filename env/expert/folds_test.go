@@ -1,7 +1,6 @@
 package expert_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,8 +10,7 @@ import (
 	"focus/rollout"
 )
 
-// The summary depends only on the conversation in the prompt, for both context
-// managers.
+// The summary depends only on the conversation in the prompt.
 func TestFoldWritesWhatTheRecordHas(t *testing.T) {
 	f, err := expert.New("notes", expert.Options{})
 	require.NoError(t, err)
@@ -31,36 +29,6 @@ func TestFoldWritesWhatTheRecordHas(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) { require.Equal(t, tc.want, fold(contexts.DefaultInstruction, tc.record)) })
 	}
-	record := contexts.SummaryPrompt([]rollout.Message{
-		rollout.User("Find\nMilo.boss.food"), {Role: rollout.RoleTool, Content: "Milo\nfood=rice\nboss=Ugo"},
-	}, "")
-	got := fold(contexts.SummarizationSystemPrompt, record)
-	require.Contains(t, got, "## Task\nMilo.boss.food\n")
-	require.Contains(t, got, "### Finished\n- [x] boss=Ugo\n")
-	require.Contains(t, got, "### Under way\n- [ ] Ugo.food\n")
-	next, err := f.Act([]rollout.Message{rollout.User("Find\nMilo.boss.food"), rollout.User(contexts.SummaryPrefix + got + contexts.SummarySuffix)})
-	require.NoError(t, err)
-	require.Equal(t, "Ugo.food", next.Content)
-	require.JSONEq(t, `{"query": "Ugo"}`, string(next.ToolCalls[0].Arguments))
-}
-
-// The summary has the sections that the prompt asks for, in the same order.
-func TestSummaryHasThePromptsParts(t *testing.T) {
-	f, err := expert.New("notes", expert.Options{})
-	require.NoError(t, err)
-	m, err := f.Fold([]rollout.Message{rollout.System(""), rollout.User(contexts.SummaryPrompt([]rollout.Message{rollout.User("Find\nMilo.food")}, ""))})
-	require.NoError(t, err)
-	require.Equal(t, headings(contexts.SummarizationPrompt), headings(m.Content))
-}
-
-func headings(text string) []string {
-	var out []string
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "##") {
-			out = append(out, strings.TrimSpace(line))
-		}
-	}
-	return out
 }
 
 func TestFamiliesThatDoNotFold(t *testing.T) {

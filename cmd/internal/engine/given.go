@@ -137,7 +137,7 @@ func (at *expansionRun) followWith(ctx context.Context, log *replies.Answers) (f
 	if p, ok := at.Player.(loggingFollower); ok {
 		return p.FollowWithLog(ctx, at.task, log, at.replies)
 	}
-	return at.can.Follow(replies.ForLogged(ctx, log.Steps()), at.task, log.Branch())
+	return at.can.Follow(ctx, at.task, log.Branch())
 }
 
 // checkSuccess scores a conversation that was played to its end, and returns an error unless it has succeeded.

@@ -250,10 +250,6 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 	var scored atomic.Int64
 	x.Scored = func(tokens int) { scored.Add(int64(tokens)) }
 	steps := at.recordSteps(x)
-	if steps != nil {
-		// Users' players that call the released env.Logged find the log in the context.
-		ctx = replies.ForLogged(ctx, steps)
-	}
 	e.gauges.playing.Add(1)
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
 	e.gauges.playing.Add(-1)

@@ -129,7 +129,10 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 			j.Credit.Method = credit.Combine{Terms: []credit.Term{{Weight: 1, Method: credit.FoldShape{Base: credit.BaseGRPO, Lo: -1, Hi: 1}}}}
 		}, []string{"credit={kind: combine, terms: [{method: {kind: fold, lo: -1}}]}"}, learns},
 		{"a search from Keys", func(j *cmd.Job) { j.Keys += "search: tree-grpo" }, []string{"search=tree-grpo"}, learns},
-		{"a parser that finds no call", func(j *cmd.Job) { j.Agent.Parser = parser.Jamba() }, []string{"parser=jamba"},
+		{"a parser that finds no call", func(j *cmd.Job) {
+			jamba, _ := parser.Named("jamba")
+			j.Agent.Parser = jamba.New()
+		}, []string{"parser=jamba"},
 			func(s *dataset.Sample) bool { return s.Valid }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
