@@ -19,11 +19,9 @@ and never in a circle, not even for a type. ../layers.toml holds that.
 
 3. adapters       has one module for each convention of another tool, such as verl's rewards or Gymnasium.
 
-4. legacy         guesses from the bodies of functions, for jobs that were written for earlier releases.
+4. boundary       converts type hints, values, tools, messages, pictures and results.
 
-5. boundary       converts type hints, values, tools, messages, pictures and results.
-
-6. runtime        imports and calls any code of the user, within its limits, and collects the evidence of errors.
+5. runtime        imports and calls any code of the user, within its limits, and collects the evidence of errors.
 
 The .pyi files have the types of the messages. Only mypy reads them, and focus does not send them.
 The __init__.py of a folder has only a docstring, because focus sends it as a plain module.

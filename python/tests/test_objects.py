@@ -138,8 +138,8 @@ class SameAsFilesTest(ObjectTest):
     def test_a_reward_gets_the_arguments_that_it_gets_in_a_file(self):
         sources = [
             "def f(completions, **more):\n    return [len(repr(c)) for c in completions]",
-            "def text(c):\n    return c[0]['content']\ndef f(completions):\n    return [len(text(c)) for c in completions]",
-            "def f(completion, answer):\n    return len(completion[-1].get('content')) + int(answer)",
+            "def text(c):\n    return c[0]['content']\ndef f(completions: list[list]):\n    return [len(text(c)) for c in completions]",
+            "def f(completion: list, answer):\n    return len(completion[-1].get('content')) + int(answer)",
             "def f(completion, answer):\n    return len(completion) + {'message': {'content': 1}}['message']['content']",
             "def f(completions, **more):\n    return [sum(ids) for ids in more['completion_ids']]",
             "def f(data_source, solution_str, ground_truth, extra_info=None):\n    return len(solution_str) + int(ground_truth)",

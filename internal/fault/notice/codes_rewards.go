@@ -18,8 +18,8 @@ var (
 		"The environment or the agent program gave the same reward to all of the first rollouts. A job that ignores `reward-constant` ignores this warning too. If the context was full, `limit-reached` takes its place.",
 		"If the warning names another cause, fix that. Otherwise read a rollout with `focus inspect`, and check that the replies have the form that the environment expects. If they do, the tasks are too hard or too easy.")
 	RewardGuess = define("reward-guess",
-		"What a reward gets depends on how its code is written, or a parameter can mean two things.",
-		"Write the type hint, the attribute, the parameter or the key that the warning names.")
+		"A parameter of a reward can mean two things, such as a column and a part of the rollout.",
+		"Write the parameter or the key that the warning names.")
 	RewardForm = define("reward-form",
 		"A reward gets messages and gives one value to a whole group, but it gives other values for texts.",
 		"Write the type hint that the message names.").stops()
@@ -39,8 +39,8 @@ var (
 		"A tool in Go has changed its state in place, although the branches of a tree share it. Or it has returned an `Effect` whose `State` is zero.",
 		"Return the next state as `Effect.State`, and copy a map, a slice or the target of a pointer before you change it. If the tool only fills a cache, or means to clear the state, write `warnings: {tool-state: ignore}`.").stops()
 	ToolUntyped = define("tool-untyped",
-		"A parameter of a tool gets plain JSON, although its hint names an enum, a dataclass, a `TypedDict` or a pydantic model. Or its hint cannot be read.",
-		"Install pydantic 2, and give the tool or its class the attribute `typed_arguments`. Import the type outside of `TYPE_CHECKING`.")
+		"A parameter of a tool gets plain JSON, and the model is not told its type, because its hint cannot be read.",
+		"Install pydantic 2, and import the type outside of `TYPE_CHECKING`.")
 	RandomShared = define("random-shared",
 		"`reset` draws random numbers, which are the same in all rollouts of a task.",
 		"Name sessions and folders with `uuid` or `tempfile`. If the numbers only make up the task, ignore this warning.")

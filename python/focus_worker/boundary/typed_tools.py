@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 import inspect
 from collections.abc import Awaitable, Callable, Collection
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any
 
 from ..runtime.calls import FRAME, Unsupported
 from .hints import UNREAD, options_of, signature_of, written_hints
@@ -16,21 +16,6 @@ from .values import native
 
 if TYPE_CHECKING:
     from ..runtime.messages import ToolSchema
-
-
-class JsonUse(NamedTuple):
-    """A sign that the code of a tool may use a typed parameter as plain JSON."""
-
-    code: str  # the expression that does so; "" if the code shows neither a use as JSON nor a use as the type
-    fits_schema: bool  # False if the code may expect the name of an enum's member, where the schema has its value
-
-
-class JsonUseFinder(Protocol):
-    """Reads the body of a tool, and returns None if its parameter `name` needs the type. legacy.tools implements it."""
-
-    def __call__(
-        self, tool: object, owner: type, name: str, hint: object, *, rows_are_json: bool
-    ) -> JsonUse | None: ...
 
 
 class Choice:
@@ -56,11 +41,8 @@ class TypedTool:
         function: Callable[..., object],
         owner: type = object,
         hidden: Collection[str] = (),
-        *,
-        json_use: JsonUseFinder,
     ) -> None:
         """owner is the class that has the function as a method."""
-        self.json_use = json_use
         self.method = function
         self.hidden = hidden
         described: Schema = tool_schema(name, function, hidden)
@@ -113,37 +95,26 @@ class TypedTool:
             raise BadArgument(str(error)) from None
 
     def add_parameter(self, function: object, owner: type, name: str, hint: object) -> None:
-        """Gives a typed parameter its schema, and its converter unless the tool is to get plain JSON."""
+        """Gives a typed parameter its schema, and its converter unless `typed_arguments` is False."""
         adapter = self.adapter_of(name, hint)
         declared = native(getattr(function, "typed_arguments", getattr(owner, "typed_arguments", None)))
         if declared is not None and not isinstance(declared, bool):
             raise Unsupported(f"typed_arguments of {self.schema['name']} is {declared!r}; it must be True or False")
         # A TypedDict needs no conversion from JSON. A check would refuse or change values that the tool has accepted.
         kinds = [kind.__name__ for kind in classes_in(hint) if not is_typed_dict(kind)]
-        use = None
-        if kinds and not declared:
-            use = self.json_use(function, owner, name, hint, rows_are_json=not FRAME.get().get("object"))
-        # A StrEnum does all that its text does.
-        if use and not use.code and all(issubclass(kind, enum.StrEnum) for kind in classes_in(hint)):
-            use = None
-        needs_type = kinds and (declared or declared is None and not use)
+        needs_type = declared is not False and bool(kinds)
         if not adapter:
             if needs_type:  # each right call would raise an error, which the model reads as its own mistake
-                raise Unsupported(f"the code needs a {kinds[0]}, but {FRAME.get()['untyped'][-1]}")
+                raise Unsupported(
+                    f"a hint asks for a {kinds[0]}, but {FRAME.get()['untyped'][-1]}. "
+                    "For plain JSON, give the tool or its class the attribute `typed_arguments = False`"
+                )
             return
         if declared or needs_type:
             self.converters[name] = adapter.convert
-        elif declared is None and use:
-            advice = f"For {kinds[0]}, give the tool or its class the attribute `typed_arguments = True`"
-            advice += ". To keep JSON, set it to False"
-            if not use.code:  # either guess could make a right call compare unequal to the answer
-                parameter = f"the parameter {name} of the tool {self.schema['name']}"
-                raise Unsupported(f"the code does not show whether {parameter} needs its type or plain JSON. {advice}")
-            self.warn(name, f"because of `{use.code}`. {advice}")
-        if not use or use.fits_schema:
-            properties = self.parameters["properties"]
-            about = properties[name].get("description")
-            properties[name] = {**adapter.schema, "description": about} if about else adapter.schema
+        properties = self.parameters["properties"]
+        about = properties[name].get("description")
+        properties[name] = {**adapter.schema, "description": about} if about else adapter.schema
 
     def adapter_of(self, name: str, hint: object) -> Choice | Adapter | None:
         if is_enum(hint) and {type(member.value) for member in hint} == {str}:
@@ -152,7 +123,7 @@ class TypedTool:
             return Adapter(name, hint)
         except ImportError:
             self.warn(name, "and the model is not told its type. Install pydantic 2")
-        except Exception as error:  # noqa: BLE001 (such a tool has run with release 0.5.0)
+        except Exception as error:  # noqa: BLE001 (pydantic runs the code of the hinted classes)
             why = str(error).partition("\n")[0]
             self.warn(name, f"and the model is not told its type. Give it a hint that pydantic can read: {why}")
         return None

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from .. import PACKAGE
 from ..adapters.environments.base import Environment, packages_of, sample
-from ..adapters.environments.games import GAME, declares_text, gem_bases, role_of_step
+from ..adapters.environments.games import GAME, declares_text, gem_bases, is_game, role_of_step
 from ..adapters.environments.tools import WithTools
 from ..runtime.calls import Call, Limit, Unsupported
 from ..runtime.files import import_module, locate, read_tree, short
@@ -49,8 +49,10 @@ def kind_of(made: type) -> str | None:
     # A subclass whose `step` takes text, and not aviary's messages, is an ordinary game.
     if "aviary" in bases and declares_text(made):
         bases.remove("aviary")
-    other = "gymnasium" if role_of_step(made)[0] == GAME else "trl"
-    return next((name for name in ADAPTERS if name in bases), other if hasattr(made, "reset") else None)
+    known = next((name for name in ADAPTERS if name in bases), None)
+    if known or not hasattr(made, "reset"):
+        return known
+    return "gymnasium" if is_game(made) else "trl"
 
 
 def choose_environment(module: ModuleType, file: str) -> str:

@@ -11,7 +11,6 @@ from ..adapters.environments.games import TOOL, hinted_role
 from ..adapters.environments.tools import WithTools
 from ..boundary.signatures import is_async
 from ..boundary.typed_tools import TypedTool
-from ..legacy.tools import json_use
 from ..runtime.calls import Unsupported
 
 
@@ -73,6 +72,6 @@ def add_functions(environment: Environment, functions: tuple[Callable[..., objec
             raise Unsupported(f"two tools have the name {name}: rename one")
     environment.functions = dict(zip(names, functions))
     for name, function in zip(names, functions):
-        environment.typed[name] = TypedTool(name, function, json_use=json_use)
+        environment.typed[name] = TypedTool(name, function)
     environment.tools = [*(environment.typed[name].schema for name in names), *environment.tools]
     environment.waits = environment.waits or any(map(is_async, functions))

@@ -18,7 +18,6 @@ from ..boundary.records import classes_in
 from ..boundary.signatures import Signature
 from ..boundary.tools import SIMPLE_TYPES, type_schema
 from ..boundary.typed_tools import TypedTool
-from ..legacy.tools import json_use
 
 COLLECTIONS = (set, Iterable, Mapping, Sequence)  # the model can write values of these types, which get no schema
 
@@ -41,9 +40,7 @@ def tool_of(name: str, method: Callable[..., object]) -> TypedTool:
     """Describes a method of a manager, or a function of a sub-agent."""
     if name.endswith("_") and keyword.iskeyword(name[:-1]):
         name = name[:-1]
-    return TypedTool(
-        name, method, type(getattr(method, "__self__", None)), hidden=own_parameters(method), json_use=json_use
-    )
+    return TypedTool(name, method, type(getattr(method, "__self__", None)), hidden=own_parameters(method))
 
 
 def own_parameters(method: object) -> list[str]:

@@ -6,9 +6,9 @@ import inspect
 import typing
 from collections.abc import Collection, Iterable, Sequence
 
+from ..adapters.rewards.unhinted import forms_read, ignores
 from ..boundary.hints import class_of, hint_of, layers_of, without_none
 from ..boundary.reward_texts import MESSAGES, TEXT
-from ..legacy.rewards import FormInBody
 from ..runtime.calls import Unsupported
 
 LISTS = (list, Sequence, Collection, Iterable)
@@ -20,7 +20,7 @@ OPPOSITE = {TEXT: MESSAGES, MESSAGES: TEXT}
 def hinted_form(function: object, parameter: str) -> str:
     """Returns the form that the type hint of a parameter names, or ""."""
     hint = hint_of(function, parameter)
-    if parameter == "completions":
+    if parameter in ("completions", "prompts"):
         items = typing.get_args(hint)
         hint = without_none(items[0]) if items and class_of(hint) in LISTS else None
     if hint is str:
@@ -40,14 +40,12 @@ def declared_form(*functions: object) -> str:
 
 
 class Form:
-    """Whether the parameter `completion` or `completions` of one reward gets a text or messages, and the warnings about it.
+    """Whether the parameter `completion` or `completions` of one reward gets a text or messages.
 
     The convention has a usual form for each sample. `fixed` replaces that form for all samples, unless it is "".
     """
 
-    def __init__(
-        self, function: object, names: list[str], source: str, *, key: str, declared: str, plug_in: bool
-    ) -> None:
+    def __init__(self, function: object, names: list[str], *, key: str, declared: str, plug_in: bool) -> None:
         """key is reward.convention.
 
         declared is the attribute completion_form. plug_in says that TRL runs a function for TRL.
@@ -58,64 +56,48 @@ class Form:
         self.declared = declared
         self.plug_in = plug_in
         self.hint = declared or hinted_form(function, self.parameter)
-        self.body = FormInBody(function, self.parameter, source, declared=declared, key=key)
-        self.used = self.body.used
-        self.keeps_prompt = self.body.keeps_prompt
-        self.fixed = self.body.fixed_form(self.hint, plug_in=plug_in)
-
-    def hint_for(self, form: str) -> str:
-        """Returns the words with which a warning names the type hint for a form."""
-        if self.is_plural:
-            return f"the type hint `completions: list[{HINTS[form]}]`"
-        return f"the type hint `completion: {HINTS[form]}`"
+        self.is_read = bool(self.parameter) and not ignores(function, self.parameter)
+        # In verifiers, a function can also find the completion in its state.
+        holder = self.parameter or next((name for name in ("states", "state") if name in names), "")
+        read = forms_read(function, holder) if holder and not self.hint else set()
+        self.needs_hint = read is None  # the code has a key of messages, and no source shows whose key it is
+        self.reads_text = read == {TEXT} and bool(self.parameter)
+        self.fixed = self.hint or (MESSAGES if MESSAGES in (read or ()) else "")
+        # The prompt can be messages beside a completion that is a text.
+        self.keeps_prompt = key != "plain" and any(
+            wants_messages(function, name) for name in ("prompt", "prompts") if name in names
+        )
 
     def mistake(self, given: str) -> str:
-        """Says why the function would give wrong rewards in the given form, or returns ""."""
-        other = OPPOSITE[given]
-        gets = f"would get {WORDS[given]}"
-        reads_other = self.used == {other} and self.body.is_sure
-        if reads_other and self.hint == given:
-            return (
-                f"{gets}, as its type hint says, but its code reads {WORDS[other]}. Write {self.hint_for(other)}. "
-                f'If the hint is right, give the function the attribute `completion_form = "{given}"`'
-            )
-        if reads_other:
-            return f"{gets}, but its code reads {WORDS[other]}. For that form, {self.advice(other)}"
-        if self.hint == other and self.key and self.used != {given}:
-            return f"{gets} against its type hint, because reward.convention is {self.key}. {self.choices(given)}"
-        return ""
-
-    def warning(self, given: str, usual: str) -> str:
-        """Returns a warning if the function may not want the given form, or "".
-
-        usual is the form that its trainer passes.
-        """
-        gets = f"gets {WORDS[given]}"
+        """Says why the function may give wrong rewards in the given form, or returns ""."""
         if self.hint == OPPOSITE[given]:
-            says = "completion_form" if self.declared else f"the type hint of `{self.parameter}`"
-            decides = "the trainer" if self.plug_in else "reward.convention"
-            return f"{gets}, although {says} says {WORDS[self.hint]}, because {decides} decides. {self.choices(given)}"
-        if self.used == {OPPOSITE[given]} and not self.hint:
-            return f"{gets}, but its code seems to read {WORDS[OPPOSITE[given]]}. {self.choices(given)}"
-        if given != usual and not self.hint:
-            return f"{gets} only because its code has the key 'content', 'role' or 'tool_calls'. {self.choices(given)}"
+            says = "completion_form" if self.declared else "its type hint"
+            return f"would get {WORDS[given]} against {says}, because reward.convention is {self.key}. Remove one of the two"
+        if self.fixed == OPPOSITE[given]:
+            return f"would get a text, but its code reads messages. Remove reward.convention, which is {self.key}"
+        if self.needs_hint and given == TEXT and self.key != "plain":
+            return (
+                "would get a text, but its code has the key 'content', 'role' or 'tool_calls'. "
+                f"For a text, {self.advice(TEXT)}. For messages, {self.advice(MESSAGES)}"
+            )
+        if self.reads_text and given == MESSAGES:
+            return f"would get messages, but its code reads a text. For that form, {self.advice(TEXT)}"
         return ""
-
-    def choices(self, given: str) -> str:
-        """Tells the user how to keep the given form, and how to get the other one."""
-        keep = "remove completion_form" if self.declared else f"write {self.hint_for(given)}"
-        other = OPPOSITE[given]
-        return f"To keep that, {keep}. For {WORDS[other]}, {self.advice(other)}"
 
     def advice(self, form: str) -> str:
-        """Tells the user what to change so that the function gets this form."""
-        if self.plug_in:
-            return "change the form of the prompts, which decides under this trainer"
-        advice = f"write {self.hint_for(form)}"
-        if self.declared:
-            advice = f'write `completion_form = "{form}"`'
-        return f"{advice}, and remove reward.convention" if self.key else advice
+        """Tells the user what to write so that the function gets this form."""
+        if not self.parameter:
+            return f'give the function the attribute `completion_form = "{form}"`'
+        if self.is_plural:
+            return f"write the type hint `completions: list[{HINTS[form]}]`"
+        return f"write the type hint `completion: {HINTS[form]}`"
 
-    def is_open(self, given: str) -> bool:
-        """Says whether the function may want the other form, because nothing has declared or confirmed this one."""
-        return self.body.is_read and not (self.hint or self.key or self.plug_in or self.body.confirms(given))
+    def is_open(self) -> bool:
+        """Says whether the function may want another form than its convention passes."""
+        return self.is_read and not (self.fixed or self.reads_text or self.plug_in or self.key == "plain")
+
+
+def wants_messages(function: object, parameter: str) -> bool:
+    """Says whether the hint of a parameter asks for messages. Without a hint, a lookup of their keys does."""
+    hinted = hinted_form(function, parameter)
+    return hinted == MESSAGES if hinted else MESSAGES in (forms_read(function, parameter) or ())

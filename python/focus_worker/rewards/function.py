@@ -8,12 +8,11 @@ from ..adapters.rewards.base import ByPosition, Convention
 from ..boundary.columns import has_images, with_images
 from ..boundary.declarations import Guesses, bound_keywords
 from ..boundary.results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
-from ..boundary.reward_texts import MESSAGES, TEXT, Named
+from ..boundary.reward_texts import MESSAGES, Named
 from ..boundary.signatures import is_async
 from ..runtime.blame import JobError
 from ..runtime.calls import Call, Unsupported
 from .arguments import Arguments
-from .conventions import convention_of
 from .forms import OPPOSITE, WORDS, Form, hinted_form
 from .keys import Keys
 from .logs import Logs
@@ -71,7 +70,7 @@ class Reward:
             "parts": parts,
             "input": input_of(convention, parts),
             "gets": what_it_gets(convention, parts),
-            "open_form": convention.has_forms and self.form.is_open(""),
+            "open_form": convention.has_forms and self.form.is_open(),
             **self.guesses.news(),
             "unknown_state": unknown_state(code),
             "trainer": convention.is_batch and reads_state(code) and "trainer_state" not in code.options,
@@ -113,7 +112,7 @@ class Reward:
     async def try_form(self, call: Call, samples: list[Sample], which: str, step: int) -> FormAnswer:
         """Scores samples again, in the "same" or the "other" form. It calls nothing if the form is settled."""
         given = self.convention.form_for(samples[0])
-        if not self.convention.has_forms or not self.form.is_open(given):
+        if not self.convention.has_forms or not self.form.is_open():
             return {}
         form = OPPOSITE[given] if which == "other" else given
         if form != given:
@@ -158,35 +157,26 @@ class Reward:
         """Checks at the start the form of a function with plain parameters, because no task changes that form."""
         convention = self.convention
         if convention.has_forms:
-            # A plain function is called as in verifiers if its code or its hint asks for messages.
-            is_plain = convention.is_guessed and convention_of(self.code.signature, wants_messages=False) == "plain"
-            if convention.constant_form or is_plain:
-                self.check_given(convention.constant_form or MESSAGES, TEXT)
-            elif self.form.fixed:
-                self.check_given(self.form.fixed, self.form.fixed)
+            if convention.constant_form:
+                self.check_given(convention.constant_form)
         elif (reply := convention.reply) and hinted_form(self.code.function, reply) == MESSAGES:
             raise JobError(
                 f"{self.name} would get a text in `{reply}`, against its type hint. "
                 f"Write `completion: list[dict]` for messages, or `{reply}: str`"
             )
 
-    def check_given(self, given: str, usual: str) -> str:
-        """Refuses a form that the function cannot read, and warns of a guess. It returns that warning, or ""."""
+    def check_given(self, given: str) -> None:
+        """Refuses a form that the function may not be able to read."""
         if mistake := self.form.mistake(given):
             raise JobError(f"{self.name} {mistake}")
-        warning = self.form.warning(given, usual)
-        self.warn(warning)
-        return warning
 
     def check_form(self, sample: Sample) -> None:
-        """Warns if the spelling of the function may have decided whether it gets a text or messages for this sample."""
+        """Checks the form in which the function gets this sample."""
         convention = self.convention
         if not convention.has_forms or FORMED_NAMES.isdisjoint([*self.names, *self.keys.in_code]):
             return
-        given = convention.form_for(sample)
-        choices = self.form.choices(given) if self.form.is_open(given) else ""
-        if not self.check_given(given, convention.usual_form(sample)):
-            self.warn(convention.form_warning(sample, choices))
+        self.check_given(convention.form_for(sample))
+        self.warn(convention.form_warning(sample))
 
     def check_keys(self, sample: Sample) -> None:
         """Warns of the parts of a program's rollout that the function gets only because its code names them."""

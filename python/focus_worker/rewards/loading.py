@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 from .. import PACKAGE
 from ..adapters.rewards.base import RewardCode
 from ..adapters.rewards.names import asks_for_episode
+from ..adapters.rewards.unhinted import looks_like_easyr1, mentions_messages
 from ..boundary.hints import captured, layers_of
 from ..boundary.reward_texts import MESSAGES
 from ..boundary.signatures import Signature
-from ..legacy.rewards import looks_like_easyr1, mentions_messages
 from ..runtime.calls import Call, Unsupported
 from ..runtime.files import import_module, locate, read_tree, short
 from ..runtime.reach import Reach
@@ -157,7 +157,7 @@ async def load_reward(call: Call, frame: Frame) -> Reward | EpisodeReward:
         wanted = "swift"
     if wanted and isinstance(function, type):
         options = adapter_of(wanted).constructor_arguments(function, options)
-    convention = wanted or convention_of(signature, wants_messages=mentions_messages(source))
+    convention = wanted or convention_of(signature, wants_messages=False)
     made = isinstance(function, type) or not convention and set(signature.names) <= set(options) | signature.optional
     named = function
     if made:  # a class, or a function that returns the reward
@@ -174,14 +174,11 @@ async def load_reward(call: Call, frame: Frame) -> Reward | EpisodeReward:
     trainer = frame.get("trainer") or {}
     under_trl = "parses_replies" in trainer and "completions" in signature.names
     declared = declared_form(function, named)
-    form = Form(function, signature.names, source, key=wanted or "", declared=declared, plug_in=under_trl)
+    form = Form(function, signature.names, key=wanted or "", declared=declared, plug_in=under_trl)
     convention = wanted or convention_of(signature, wants_messages=form.fixed == MESSAGES)
     if not convention and asks_for_episode(signature):
         convention = "plain"
-    if not convention and hasattr(module, "REWARD_TYPE"):
-        convention = "easyr1"
-    is_guessed_easyr1 = not convention and looks_like_easyr1(source)
-    if is_guessed_easyr1:
+    if not convention and (hasattr(module, "REWARD_TYPE") or looks_like_easyr1(source)):
         convention = "easyr1"
     adapter = None
     if convention:
@@ -197,15 +194,13 @@ async def load_reward(call: Call, frame: Frame) -> Reward | EpisodeReward:
             f"the others are {', '.join(list(ADAPTERS)[1:])}. If another function is the reward, set `name`"
         )
     check_returns(file, name, node)
-    reward = Reward(name, convention, adapter, form)
-    if is_guessed_easyr1:
-        reward.warn(
-            "is called as in EasyR1 only because its code has the key 'overall'. Set reward.convention to easyr1"
-        )
-    if not given and not frame.get("name") and not re.search("score|reward", name, re.IGNORECASE):
+    # A plain function such as main(text) can use the reward without being one.
+    is_guessed = not given and not frame.get("name") and convention == "plain"
+    if is_guessed and not re.search("score|reward", name, re.IGNORECASE):
         for other in re.findall(r"^(?:async )?def (score|reward)\(", source, re.MULTILINE):
-            reward.warn(f"is taken for the reward only because it uses {other}. Set reward.name to one of the two")
-    return reward
+            if convention_of(Signature.of(getattr(module, other)), wants_messages=False):
+                raise Unsupported(f"{short(file)}: both {name} and {other} can be the reward. Set reward.name to one")
+    return Reward(name, convention, adapter, form)
 
 
 def check_returns(file: str, name: str, node: ast.AST | None) -> None:

@@ -8,7 +8,7 @@ import test_common_seed
 import test_randomness
 from focus_worker.boundary.pydantic_types import BadArgument
 from focus_worker.boundary.typed_tools import TypedTool
-from focus_worker.legacy.tools import json_use
+from focus_worker.runtime.calls import Unsupported
 from test_typed_tools import ABOUT, BOOK, Case
 
 GUEST = """
@@ -54,13 +54,15 @@ class WithPydantic(Case):
         def book(name: str = pydantic.Field(), bags: int = pydantic.Field(2)):
             return name, bags
 
-        convert = TypedTool("book", book, json_use=json_use).convert
+        convert = TypedTool("book", book).convert
         for given in ({"name": "A"}, {"name": "A", "bags": 1}):
             self.assertEqual(book(**convert(given)), pydantic.validate_call(book)(**given))
         self.assertRaisesRegex(BadArgument, "name", convert, {})
 
     def test_a_hint_that_pydantic_refuses(self):
-        schema, convert = self.load("Odd", more="class Own: pass\n@dataclasses.dataclass\nclass Odd: own: Own")
+        more = "class Own: pass\n@dataclasses.dataclass\nclass Odd: own: Own"
+        self.assertRaisesRegex(Unsupported, "typed_arguments = False", self.load, "Odd", more=more)
+        schema, convert = self.load("Odd", more=more, declared=False)
         self.assertEqual((schema, convert({"own": 1})), (ABOUT, {"own": 1}))
         self.assertIn("a hint that pydantic can read", self.warnings[0])
 

@@ -14,7 +14,6 @@ from focus_worker.adapters.environments.games import GAME, hinted_role
 from focus_worker.boundary import hints
 from focus_worker.boundary.typed_tools import TypedTool
 from focus_worker.boundary.values import StoredState, read_state
-from focus_worker.legacy.tools import json_use
 from focus_worker.rewards.episodes import episodes_asked
 from focus_worker.rewards.forms import hinted_form
 from focus_worker.runtime.calls import FRAME
@@ -78,7 +77,7 @@ class Boundary(Played):
 
         numbers = {"type": "array", "items": {"type": "integer"}}
         entrances = {
-            "an environment's tool": ("list[int]", lambda f: shown(TypedTool("f", f, json_use=json_use)), numbers),
+            "an environment's tool": ("list[int]", lambda f: shown(TypedTool("f", f)), numbers),
             "a manager's or a sub-agent's tool": ("list[int]", lambda f: shown(self.tools.tool_of("f", f)), numbers),
             "step": ("tuple[str, float, bool]", hinted_role, GAME),
             "a reward of messages": ("list[dict]", lambda f: hinted_form(f, "completion"), "messages"),

@@ -39,25 +39,42 @@ class Warned(Played):
         self.assertEqual(bool(want), bool(self.warnings), self.warnings)
 
 
-class ReleasedTest(Warned):
-    """Release 0.5.0 gives each of these values too."""
-
-    def test_rewards(self):
+class FormsTest(Warned):
+    def test_rewards_without_hints(self):
         imports = f"from {self.module(HELPERS)} import *\n"
-        for parameters, value, chat, warning in (
-            ("completions", "[c[0]['content'] == 'yes' for c in completions]", False, "completions: list[list[dict]]"),
-            ("completions", "[c[0]['content'] == 'yes' for c in completions]", True, ""),
-            ("completions", "[c == 'yes' for c in completions]", False, ""),
-            ("completions: list", "[c == 'yes' for c in completions]", False, ""),
-            ("prompts, completions", "[prompts[0][0]['role'] == 'user' and completions[0] != '']", False, "the key"),
-            ("completion", "completion[0]['content'] == 'yes'", True, "completion: list[dict]"),
-            ("completion, **more", "len(completion)", True, "**kwargs"),
-            ("one", "[{'overall': one[0]['response'] == 'yes'}]", True, "reward.convention"),
+        for parameters, value, chat in (
+            ("completions", "[c[0]['content'] == 'yes' for c in completions]", False),
+            ("completions", "[c[0]['content'] == 'yes' for c in completions]", True),
+            ("completions", "[t == 'yes' for t in map(reader.last, completions)]", False),
+            ("completions", "[last(c=c) == either(c) == 'yes' for i, c in enumerate(completions)]", False),
+            ("completions", "[c == 'yes' for c in completions]", False),
+            ("completions: list", "[c == 'yes' for c in completions]", False),
+            ("completions", "[c == m['content'] for c, m in zip(completions, [{'content': 'yes'}])]", False),
+            ("prompts, completions", "[prompts[0][0]['role'] == 'user' and completions[0] == 'yes']", False),
+            ("completion", "completion[0]['content'] == 'yes'", True),
+            ("completion", "completion == last([{'content': 'yes'}])", True),
+            ("completion, **more", "len(completion)", True),
+            ("state", "state['completion'][-1]['content'] == 'yes'", False),
+            ("one", "[{'overall': one[0]['response'] == 'yes'}]", True),
         ):
             with self.subTest(parameters, value=value):
                 source = f"{imports}def score({parameters}): return {value}"
                 self.assertEqual(self.scores(source, [sample("yes", chat=chat, answer="yes")]), [1])
-                self.assert_warning(warning)
+                self.assert_warning("")
+
+    def test_code_for_a_text_is_asked_for_a_hint(self):
+        for parameters, value, line in (
+            ("completion, answer, **more", "answer in completion", "completion: str"),
+            ("completions, answer", "[c == a for c, a in zip(completions, answer)]", "completions: list[str]"),
+        ):
+            with self.subTest(parameters), self.assertRaisesRegex(JobError, re.escape(line)):
+                self.scores(f"def score({parameters}): return {value}", [sample("yes", chat=True, answer="y")])
+
+    def test_a_reward_without_a_source_needs_a_hint(self):
+        source = 'exec(\'def score(completions): return [c[0]["content"] == "yes" for c in completions]\')'
+        self.assertEqual(self.scores(source, [sample("yes", chat=True)]), [1])
+        with self.assertRaisesRegex(JobError, re.escape("`completions: list[list[dict]]`")):
+            self.scores(source, [sample("yes")])
 
     def test_a_hint_decides(self):
         imports = f"from {self.module(HELPERS)} import *\n"
@@ -67,24 +84,23 @@ class ReleasedTest(Warned):
             ("completions: list[str]", "[isinstance(c, str) and either(c) == 'yes' for c in completions]", True),
             ("completions: list[list[dict]]", "[len(c) == 1 for c in completions]", False),
             ("completion: str, **more", "len(completion) == 3", True),
+            ("completions: list[str]", "[len(c) == 3 or c[0]['content'] for c in completions]", True),
+            ("completions: list[list[dict]]", "['yes' not in c for c in completions]", False),
+            ("prompt: list[dict], completion: str", "len(prompt) == 1 and completion == 'yes'", False),
         ):
             with self.subTest(parameters, value=value):
                 source = f"{imports}def score({parameters}): return {value}"
                 self.assertEqual(self.scores(source, [sample("yes", chat=chat)]), [1])
                 self.assert_warning("")
 
-    def test_a_form_that_the_code_cannot_read_is_refused(self):
-        imports = f"from {self.module(HELPERS)} import *\n"
-        for parameters, value, line in (
-            ("completions: list[str]", "[c[0]['content'] == 'yes' for c in completions]", "list[list[dict]]"),
-            ("completions: list[str]", "[t == 'yes' for t in map(reader.last, completions)]", "list[list[dict]]"),
-            ("completions: list[list[dict]]", "[bool(re.match('yes', c)) for c in completions]", "list[str]"),
-            ("completion: list", "completion.strip() == 'yes'", "completion: str"),
-            ("completion, answer, **more", "answer in completion", "completion: str"),
-            ("response: list[dict]", "response == 'yes'", "response: str"),
+    def test_a_form_that_the_convention_lacks_is_refused(self):
+        for source, keys, line in (
+            ("def score(response: list[dict]): return 1", {}, "response: str"),
+            ("def score(completion: list[dict]): return 1", {"convention": "plain"}, "against its type hint"),
+            ("def score(completion): return completion[0]['role']", {"convention": "plain"}, "reads messages"),
         ):
-            with self.subTest(parameters, value=value), self.assertRaisesRegex(JobError, re.escape(line)):
-                self.scores(f"{imports}def score({parameters}): return {value}", [sample("yes", chat=True, answer="y")])
+            with self.subTest(source), self.assertRaisesRegex(JobError, re.escape(line)):
+                self.scores(source, [sample("yes")], **keys)
 
     def test_a_cell_follows_its_hint(self):
         for hint, cell, want in (
@@ -120,17 +136,20 @@ class ReleasedTest(Warned):
         self.assertEqual(self.scores(source, [{**sample("yes", reasoning="so"), "chosen": "yes"}]), [3])
         self.assert_warning("")
 
-    def test_a_key_or_a_trainer_comes_before_a_hint(self):
+    def test_a_hint_decides_under_a_key_or_a_trainer(self):
         source = "def score(completions: list[str]): return [len(completions[0])]"
-        self.assertEqual(self.scores(source, [sample("yes", chat=True)], trainer={"parses_replies": 0}), [1])
-        self.assert_warning("trainer")
-        with self.assertRaisesRegex(JobError, "remove reward.convention"):
-            self.scores(source, [sample("yes", chat=True)], convention="trl")
+        for keys in ({"trainer": {"parses_replies": 0}}, {"convention": "trl"}):
+            self.assertEqual(self.scores(source, [sample("yes", chat=True)], **keys), [3])
+            self.assert_warning("")
 
     def test_a_function_that_uses_the_reward(self):
         source = "def score(response): return 1\ndef twice(response): return 2 * score(response)"
-        self.assertEqual(self.scores(source, [sample("yes")], name=None), [2])
-        self.assert_warning("reward.name")
+        with self.assertRaisesRegex(Unsupported, "both twice and score .* reward.name"):
+            self.scores(source, [sample("yes")], name=None)
+
+    def test_a_step_against_its_hint_is_refused(self):
+        with self.assertRaisesRegex(Unsupported, "has the type hint of a tool"):
+            self.load("environment", game("def step(self, to) -> str: return '', 0, True"), "Game")
 
     def test_classes(self):
         helper = "def hint(self): 'Helps.'"
@@ -140,7 +159,6 @@ class ReleasedTest(Warned):
             (["def step(self, response: str): return response"], ["step"], "for a tool"),
             (["def step(self, reply) -> str: return reply"], ["step"], ""),
             (["def step(self, metres: int): return metres"], ["step"], ""),
-            (["def step(self, to) -> str: return '', 0, True"], [], "against its type hint"),
             (["def step(self, to): return '', self.get_reward(), True"], [], "add_get_reward"),
             (["def step(self, to): return self.hint(), 0, True", helper], [], "tools = []"),
             (["def step(self, to): return self.hint(), 0, True", helper, "tools = []"], [], ""),
@@ -150,7 +168,7 @@ class ReleasedTest(Warned):
                 self.assert_warning(warning)
 
 
-class ChangedTest(Warned):
+class DeclarationsTest(Warned):
     def test_rewards(self):
         helpers = self.module(
             "def ids(more): return len(more.get('completion_ids', []))\n"
@@ -200,6 +218,7 @@ class ChangedTest(Warned):
             ("len(completions)", None),
             ("completions[0].count('s') + 1", 1),
             ("'y' in completions[0]", None),
+            ("len(completions[0][0]['content'])", None),
         ):
             self.load("reward", f"def score(completions): return [{value}]", "score")
             answer = self.ask("score", samples=[sample("yes")], form="other")

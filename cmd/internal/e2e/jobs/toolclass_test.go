@@ -61,11 +61,12 @@ func TestToolsGetTypesAndMayBeCached(t *testing.T) {
 	assert.Empty(t, now.Visible)
 }
 
-func TestAToolThatUsesJSONKeepsItsReward(t *testing.T) {
+func TestAToolCanAskForJSON(t *testing.T) {
 	t.Parallel()
-	sum := ran(t, toolJob(t, strings.Replace(postOffice, "Wrapping.BOX", `"box"`, 1), wrapInBox), "--out", newDir(t))
+	class := strings.Replace(postOffice, "Wrapping.BOX", `"box"`, 1) + "    typed_arguments = False\n"
+	sum := ran(t, toolJob(t, class, wrapInBox), "--out", newDir(t))
 	assert.Equal(t, 1.0, sum.Reward)
-	assert.Contains(t, textsOfCode(sum, notice.ToolUntyped), "the parameter wrapping of the tool wrap")
+	assert.Empty(t, textsOfCode(sum, notice.ToolUntyped))
 }
 
 func TestAToolOfAManagerGetsTypes(t *testing.T) {

@@ -6,20 +6,28 @@ import difflib
 import inspect
 import typing
 from collections.abc import Awaitable
+from contextlib import suppress
 
 from ...boundary.declarations import Guesses
 from ...boundary.hints import class_of, hint_of, innermost
 from ...boundary.signatures import Signature
 from ...boundary.tools import is_method, self_names
 from ...boundary.values import native
-from ...legacy.games import returns_game_step, returns_one_value, used_by
 from ...runtime.blame import JobError
 from ...runtime.calls import Unsupported
 from .base import needs_arguments
+from .bodies import returns_game_step, returns_one_value, used_by
 from .textworld import is_own_step
 
 GAME, TOOL = "game", "tool"
 GAME_HINT = "`-> tuple[str, float, bool]`"
+
+
+def is_game(kind: type) -> bool:
+    """Says whether `step` gets the replies. It is false for a class that role_of_step refuses."""
+    with suppress(Unsupported):
+        return role_of_step(kind)[0] == GAME
+    return False
 
 
 def role_of_step(kind: type) -> tuple[str, str]:
@@ -31,17 +39,19 @@ def role_of_step(kind: type) -> tuple[str, str]:
         return GAME, ""
     name = f"{kind.__name__}.step"
     hinted = hinted_role(step)
-    # Release 0.5.0 read only the body of `step`. A class that it has played as a game stays a game.
     if returns_game_step(kind):
         if hinted == TOOL:
-            return GAME, f"{name} gets the replies against its type hint, because it returns a tuple. Write {GAME_HINT}"
+            raise Unsupported(
+                f"{name} has the type hint of a tool, but it returns a step of a game, whose reward would be lost. "
+                f"Write the type hint {GAME_HINT}. If it is a tool, set env.convention to trl"
+            )
         return GAME, ""
     if hinted == TOOL or not takes_one_text(step, self_names(kind, "step")):
         return TOOL, ""
     # A tool such as step(direction) takes one text too, so only a parameter named `reply` shows a game. If that
     # method returns no step of a game, its first call fails with a message.
     names_reply = "reply" in Signature.of(step).names and "Args:" not in (step.__doc__ or "")
-    if (hinted == GAME or names_reply) and not returns_one_value(step):
+    if hinted == GAME or names_reply and not returns_one_value(step):
         return GAME, ""
     return TOOL, (
         f"focus takes {name} for a tool, because it cannot see that it returns a text, a reward and whether the game "

@@ -14,7 +14,6 @@ from ...boundary.signatures import Signature, is_async
 from ...boundary.tools import self_names
 from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
-from ...legacy.tools import json_use
 from ...runtime.blame import JobError, evidence_in_tool
 from ...runtime.calls import Call, Limit, Unsupported
 from .base import Environment, as_written, has_aclose, needs_arguments, sample
@@ -49,8 +48,7 @@ class WithTools(Environment):
         self.methods = names = [name for name in names if name not in self.operations]
         self.functions: dict[str, object] = {}  # further tools by their names, which all states share
         self.typed = {
-            name: TypedTool(name, getattr(self.kind, name), self.kind, self_names(self.kind, name), json_use=json_use)
-            for name in names
+            name: TypedTool(name, getattr(self.kind, name), self.kind, self_names(self.kind, name)) for name in names
         }
         self.tools = [*(tool.schema for tool in self.typed.values()), *described]
         self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))

@@ -130,8 +130,8 @@ class Convention:
         """Returns the form in which the function gets the completion of a sample."""
         return self.constant_form or self.fixed_form or self.usual_form(sample)
 
-    def form_warning(self, sample: Sample, choices: str) -> str:
-        """Returns a warning about the form for a sample, or "". choices says how to declare a form that is still open."""
+    def form_warning(self, sample: Sample) -> str:
+        """Returns a warning about the form for a sample, or ""."""
         return ""
 
     def passed_columns(self, row: Named, needed: Collection[str]) -> Named:

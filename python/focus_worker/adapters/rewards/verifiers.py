@@ -32,11 +32,9 @@ class Verifiers(Convention):
             return {"prompt": sample["row"].get("prompt", prompt_text(sample)), "completion": text_as("answer", sample)}
         return super().as_texts(sample)
 
-    def form_warning(self, sample: Sample, choices: str) -> str:
-        if not self.is_plain_but_for_keywords:
+    def form_warning(self, sample: Sample) -> str:
+        if not self.is_plain_but_for_keywords or self.form_for(sample) == MESSAGES:
             return ""
-        if self.form_for(sample) == MESSAGES:
-            return choices and f"gets messages only because it has **kwargs, as in verifiers. {choices}"
         if self.usual_form(sample) == TEXT and sample["text"].strip() != text_as("answer", sample).strip():
             return (
                 "gets the reply with its reasoning only because it has **kwargs, as in verifiers. "

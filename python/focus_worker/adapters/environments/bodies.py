@@ -1,4 +1,4 @@
-"""Guesses from the bodies of a class's methods how the class wants to be played, as earlier releases did.
+"""Reads from the methods of a class without type hints how it is played. Many public games are such classes.
 
 A class declares these things with a type hint of `step`, and with the attributes `tools` and `add_get_reward`.
 """
@@ -11,7 +11,7 @@ import textwrap
 import types
 from typing import Any
 
-from .bodies import definition_of
+from ..sources import definition_of
 
 
 def returns_one_value(step: object) -> bool:
