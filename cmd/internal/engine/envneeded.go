@@ -21,16 +21,5 @@ func (a *openGroup) needsEnv(s *rollout.State) bool {
 	return found && a.tries.forEnv < len(a.Rewards)
 }
 
-// treeNeedsEnv reports whether the group must be played again, because a reward of any rollout needs the live
-// environment and got none.
-func (a *openGroup) treeNeedsEnv() bool {
-	for n := range a.search.Tree().Nodes() {
-		if a.needsEnv(&n.State) {
-			return true
-		}
-	}
-	return false
-}
-
 // playsOnce reports whether the log may answer in place of the environment.
 func (at *expansionRun) playsOnce() bool { return at.can.PlayOnce && !at.needsSession }

@@ -11,6 +11,7 @@ import (
 	"focus/dataset"
 	"focus/internal/fault/notice"
 	"focus/internal/host/account"
+	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -32,9 +33,15 @@ func (e *engine) finish(ctx context.Context, a *openGroup) {
 			a.scorer.tree(timed, tree)
 			e.zeroNonesInTree(a.source, tree)
 		}
-		if a.treeNeedsEnv() {
+		if anyState(tree, a.needsEnv) {
 			return func() {
 				a.tries.forEnv++
+				e.restart(ctx, a)
+			}
+		}
+		if anyState(tree, a.lostToStandstill) {
+			return func() {
+				a.tries.forStandstill++
 				e.restart(ctx, a)
 			}
 		}
@@ -49,6 +56,15 @@ func (e *engine) finish(ctx context.Context, a *openGroup) {
 		a.times.scored = time.Now()
 		return func() { e.receiveScored(ctx, a, found) }
 	})
+}
+
+func anyState(t *search.Tree, holds func(*rollout.State) bool) bool {
+	for n := range t.Nodes() {
+		if holds(&n.State) {
+			return true
+		}
+	}
+	return false
 }
 
 // slotTokens is the number of tokens that count as one rollout of the concurrency while they wait for a reward.

@@ -43,6 +43,8 @@ type planTries struct {
 	// forEnv counts the trees that were played again because a reward needed the live environment; see
 	// [openGroup.needsEnv].
 	forEnv int
+	// forStandstill counts the trees that were played again because a standstill has hit a reward.
+	forStandstill int
 }
 
 // planBranch is the branch name under which the log keeps the decisions of a user's search.

@@ -9,9 +9,9 @@ import (
 	"focus/rollout"
 )
 
-// restarts reports whether a group must be played again from its start: the files of a logged branch point are lost, or
-// a reward needs the live environments. The restart happens when the group's last result has arrived. The log then
-// answers all that is still valid.
+// restarts reports whether a group must be played again from its start: the files of a logged branch point are lost, a
+// reward needs the live environments, or a standstill has hit a reward. The restart happens when the group's last result
+// has arrived. The log then answers all that is still valid.
 func (e *engine) restarts(ctx context.Context, a *openGroup, p workResult) bool {
 	if f := p.result.Failure; f != nil && errors.Is(f, replies.ErrStale) {
 		a.stale = true
@@ -19,6 +19,11 @@ func (e *engine) restarts(ctx context.Context, a *openGroup, p workResult) bool 
 	if !a.stale && a.needsEnv(new(p.result.End().State)) {
 		a.stale = true
 		a.tries.forEnv++
+	}
+	// The search must not see such a rollout. It would take its reward for missing, and sample what nobody needs.
+	if !a.stale && a.lostToStandstill(new(p.result.End().State)) {
+		a.stale = true
+		a.tries.forStandstill++
 	}
 	a.playing--
 	if a.stale && a.playing == 0 {

@@ -8,6 +8,7 @@ import (
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/standstill"
+	"focus/rollout"
 )
 
 // standstills tells the user of the standstills that have touched some work. A nil *standstills sees none.
@@ -51,4 +52,11 @@ func (j *rewardScorer) askUndisturbed(ctx context.Context, p Reward, samples []r
 			return slices.Repeat([]reward.Score{{Failure: f}}, len(samples))
 		}
 	}
+}
+
+// lostToStandstill reports whether the group must be played again, because a standstill has cost a rollout one of its
+// rewards. After too many such plays it is an ordinary outage, so the group comes to an end.
+func (a *openGroup) lostToStandstill(s *rollout.State) bool {
+	isLost := func(p rollout.Part) bool { return p.Failure != nil && p.Failure.Cause == standstill.Cause }
+	return a.tries.forStandstill < standstill.MaxRepeats && slices.ContainsFunc(s.Parts, isLost)
 }

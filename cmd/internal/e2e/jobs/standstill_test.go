@@ -124,7 +124,7 @@ if __name__ == "__main__":
 
 // A second call of this reward would find an empty list.
 func TestAfterAStandstillARewardGetsANewEnvironment(t *testing.T) {
-	dir := suspendedJob(t, "tasks: tasks.jsonl, env: {path: own.py, name: Game}, reward: {path: own.py, name: score}, agent: {max_tokens: 4}", `
+	const code = `
 class Game:
     def reset(self):
         self.moves = []
@@ -134,16 +134,26 @@ class Game:
         return "", 0.0, True
 
 def score(completions, environments, **_):
-    count = len(environments[0].moves)
-    environments[0].moves.clear()
-    return [0 if stood_still() else count]
-`)
-	summary, warnings, err := runSuspended(t, dir)
-	require.Error(t, err)
-	assert.Contains(t, warnings, "the job stood still during this work")
-	assert.Equal(t, "yes", summary.Get("resume_helps").Str)
-
-	summary, warnings, err = runSuspended(t, dir, "--resume")
-	require.NoError(t, err, warnings)
-	assert.EqualValues(t, 1, summary.Get("reward_sum").Float(), summary.Raw)
+    counts = [len(game.moves) for game in environments]
+    for game in environments:
+        game.moves.clear()
+    return [0] * len(counts) if stood_still() else counts
+`
+	for name, c := range map[string]struct {
+		flags    []string
+		rollouts int
+	}{
+		"a group that is scored at its end": {rollouts: 1},
+		// Both rewards of the pilot are 1, so the third rollout is never played.
+		"a search that reads rewards": {[]string{"--set=search={kind: group, size: 3, pilot: 2}", "--set=warnings.reward-alone=ignore"}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := suspendedJob(t, "tasks: tasks.jsonl, env: {path: own.py, name: Game}, reward: {path: own.py, name: score}, agent: {max_tokens: 4}", code)
+			summary, warnings, err := runSuspended(t, dir, c.flags...)
+			require.NoError(t, err, warnings)
+			assert.Contains(t, warnings, "the job stood still")
+			assert.NotContains(t, warnings, "reward-broke")
+			assert.EqualValues(t, c.rollouts, summary.Get("reward_sum").Float(), summary.Raw)
+		})
+	}
 }

@@ -35,8 +35,6 @@ FOCUS = os.path.abspath(os.environ["FOCUS"])
 HUNG_AFTER = 600  # seconds
 LONGEST_DELAY = 0.02  # seconds
 STANDSTILL = 1.3  # seconds; focus takes a gap of more than one second for a standstill
-EXIT_GAVE_UP = 3
-LEFT_BY_STANDSTILL = "The last error: standstill"
 ONE_AT_A_TIME = "--set=run.concurrency=1"
 
 
@@ -102,15 +100,7 @@ class Trial(ExitStack):
             os.dup2(log.fileno(), 2)
 
     def focus(self, *args: str) -> str:
-        try:
-            return subprocess.check_output([FOCUS, *args], text=True, timeout=HUNG_AFTER)
-        except subprocess.CalledProcessError as error:
-            # A standstill can hit a reward that reads its environment. focus cannot repeat that call, and leaves the
-            # group for a resumed run. The rows must still be right.
-            is_left = error.returncode == EXIT_GAVE_UP and LEFT_BY_STANDSTILL in Path("stderr.txt").read_text()
-            if not is_left or self.features["outages"] != "standstill" or "--resume" in args:
-                raise
-        return self.focus(*args, "--resume")
+        return subprocess.check_output([FOCUS, *args], text=True, timeout=HUNG_AFTER)
 
     def report(self, *args: str) -> Json:
         return dict(json.loads(self.focus(*args, "--json")))
