@@ -1,4 +1,4 @@
-"""A taskset of verifiers 0.4."""
+"""A taskset of verifiers 0.5."""
 
 import verifiers.v1 as vf
 
