@@ -194,6 +194,7 @@ func TestEachTypeOfErrorIsAWarning(t *testing.T) {
 	h := newHost(t, 1, time.Minute)
 	require.Empty(t, h.Warnings())
 	w := open(t, h, EnvConfig{OnError: "zero", Path: file(t, "env.py", `class E:
+    tools = ["work"]
     def reset(self, goal): pass
     def work(self, do: str): return 1 / int(do)
     def get_reward(self): raise KeyError

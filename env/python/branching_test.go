@@ -102,6 +102,7 @@ import sqlite3, uuid
 BASE = sqlite3.connect(":memory:")
 BASE.execute("create table words (name, word)")
 class Rows:
+    tools = ["read", "write"]
     def reset(self, **row):
         self.name = uuid.uuid4().hex
     def write(self, word: str):
@@ -153,6 +154,7 @@ func TestAModuleOnThePathIsShared(t *testing.T) {
 import uuid
 from backend import page
 class Front:
+    tools = ["read", "write"]
     def reset(self, **row):
         self.name = uuid.uuid4().hex
     def write(self, word: str):

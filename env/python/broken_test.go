@@ -16,6 +16,7 @@ import (
 const breaking = `import time
 
 class Tools:
+    tools = ["compute", "submit"]
     def reset(self, **row): pass
     def submit(self):
         self.done = True

@@ -37,10 +37,10 @@ class Listed(Support):
 
 class Door:
     def reset(self, **row): pass
-    def close(self): pass
+    def close(self): "Closes."
 
 class Doors(Door):
-    def close(self, door: int): pass
+    def close(self, door: int): "Closes one."
 `
 
 func TestWhichMethodsAreTools(t *testing.T) {

@@ -103,6 +103,7 @@ func TestDeadlyCallIsFoundAmongOthers(t *testing.T) {
 	t.Parallel()
 	w := open(t, newHost(t, 1, time.Minute), EnvConfig{Path: file(t, "env.py", `import asyncio, os
 class Lobby:
+    tools = ["wait"]
     def reset(self, **row):
         pass
     async def wait(self, left: int) -> str:

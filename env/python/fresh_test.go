@@ -22,6 +22,7 @@ def leak(how, word):
             os._exit(9)
         raise MemoryError() if how == "memory" else OSError(errno.ENOMEM, "no memory")
 class Library:
+    tools = ["look"]
     def reset(self, **row):
         self.found = 0
     def look(self, how: str, word: str):

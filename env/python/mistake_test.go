@@ -12,6 +12,7 @@ const blaming = `class Wrong(Exception):
     mistake_turn = "this"
 
 class Maze:
+    tools = ["breaks", "echo", "ends", "falls", "false", "fields", "first", "plain", "right", "wrong"]
     def reset(self, **row): pass
     def wrong(self): return {"result": "a wall", "mistake_turn": "this"}
     def right(self): return {"result": "a door", "mistake_turn": None}

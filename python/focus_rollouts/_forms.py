@@ -3,13 +3,25 @@
 import abc
 import os
 from collections.abc import Callable, Hashable, Iterator, Mapping, MappingView, Sequence
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol, TypeAlias, runtime_checkable
 
 from .context import ContextManager
 
 Text: TypeAlias = str | os.PathLike[str]
 Code: TypeAlias = Callable[..., object]
-Tools: TypeAlias = Sequence[Code]
+
+
+@runtime_checkable
+class ToolObject(Protocol):
+    """A tool that describes and runs itself, as those of tinker-cookbook do."""
+
+    @property
+    def to_spec(self) -> Code: ...
+    @property
+    def run(self) -> Code: ...
+
+
+Tools: TypeAlias = Sequence[Code | ToolObject]
 
 
 class Indexed(Protocol):

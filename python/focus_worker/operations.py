@@ -102,7 +102,7 @@ async def load_code(frame: Frame) -> Mapping[str, object]:
             "text": e.text,
             "tools": e.tools,
             "relays": getattr(e.kind, "_focus_relays", e.relays),
-            "unchecked": e.operations,
+            "unchecked": e.unchecked(),
             "relays_reply": e.relays_reply,
             "tasks": e.tasks,
             "either": e.either,
@@ -194,7 +194,7 @@ async def reads(frame: Frame) -> ColumnAnswer:
     """
     loaded, column = LOADED[frame["fn"]], frame["name"]
     if isinstance(loaded, Environment):
-        takes, roots = getattr(loaded.kind, "reset", None), [loaded.kind, loaded.make]
+        takes, roots = getattr(loaded.kind, "reset", loaded.make), [loaded.kind, loaded.make]
     else:
         takes = loaded.code.function if isinstance(loaded, Reward) else loaded.function
         roots = [takes]

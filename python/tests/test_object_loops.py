@@ -21,6 +21,8 @@ import asyncio, contextvars
 BANK = contextvars.ContextVar("bank")
 OPEN = set()
 class Bank:
+    tools = ["look"]
+
     async def reset(self):
         self.token, self.task = BANK.set(self), asyncio.current_task()
         OPEN.add(self)
@@ -52,6 +54,8 @@ class OneTaskTest(ObjectTest):
         current = contextvars.ContextVar("current")
 
         class Sums:
+            tools = ["look"]
+
             branching = "copy"
 
             def reset(self):
@@ -79,6 +83,8 @@ class CallersLoopTest(ObjectTest):
             return random.randrange(100)
 
         class Dice:
+            tools = ["look"]
+
             async def reset(self):
                 self.first = await draw()
 

@@ -168,6 +168,8 @@ class SameAsFilesTest(ObjectTest):
         totals = []
 
         class Sums:
+            tools = ["look"]
+
             def reset(self):
                 self.at = len(totals)
                 totals.append(0)

@@ -21,6 +21,8 @@ calls = 0
 
 
 class Memory:
+    tools = ["read", "write"]
+
     def reset(self, **row):
         self.words, self.name = [], os.path.join(FOLDER, uuid.uuid4().hex)
 

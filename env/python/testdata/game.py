@@ -36,6 +36,8 @@ class Game:
 class Shared:
     """Its copies share one list, so they are no copies."""
 
+    tools = ["write"]
+
     notes: list = []
 
     def reset(self, **row):
@@ -48,6 +50,8 @@ class Shared:
 
 class Generator:
     """A generator cannot be copied."""
+
+    tools = ["next"]
 
     def reset(self, **row):
         self.numbers = (n for n in range(10))

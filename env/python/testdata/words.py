@@ -40,6 +40,8 @@ def batch(completions):
 
 
 class Blocks:
+    tools = ["work"]
+
     def reset(self, **row):
         pass
 

@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from .._forms import ServedPolicy
+from .._forms import ServedPolicy, ToolObject
 from .._protocol import _wire
 from ..context import Trigger
 from ..context._sections import is_built_in, section_of
@@ -219,6 +219,11 @@ def _with_tools(keys: Mapping[str, object]) -> dict[str, Any]:
 
 
 def _tools(key: str, functions: object, make: object) -> Tools:
-    if not isinstance(functions, (list, tuple)) or not all(map(callable, functions)):
-        raise TypeError(f"{key}: must be a list of functions, such as [search, calculator]")
+    rule = f"{key}: must be a list of functions, such as [search, calculator]"
+    if not isinstance(functions, (list, tuple)):
+        raise TypeError(rule)
+    for one in functions:
+        if not callable(one) and not isinstance(one, ToolObject):
+            name = getattr(one, "name", None) or f"{one!r:.80}"
+            raise TypeError(f"{rule}, and {name} is a {type(one).__name__}. If a decorator has made it, remove that")
     return Tools(tuple(functions), make)

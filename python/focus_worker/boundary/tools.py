@@ -50,13 +50,16 @@ def is_type(hint: object) -> bool:
     return callable(hint) or typing.get_origin(hint) is not None
 
 
-def tool_schema(name: str, method: object, hidden: Container[str]) -> dict[str, object]:
-    """Returns what the model is told about a method, written as transformers and TRL write it."""
+def tool_schema(name: str, method: object, hidden: Container[str], optional: Container[str]) -> dict[str, object]:
+    """Returns what the model is told about a method, written as transformers and TRL write it.
+
+    optional names the parameters that the model may leave out.
+    """
     description, about = read_docstring(inspect.getdoc(method) or "")
     hints = shown_hints(method)
     signature = Signature.of(method)
     names = [n for n in signature.names if n != "self" and n not in hidden]
-    needed = [n for n in names if n not in signature.optional]
+    needed = [n for n in names if n not in optional]
     properties = {n: {**type_schema(hints.get(n)), **({"description": about[n]} if n in about else {})} for n in names}
     parameters = {"type": "object", "properties": properties, **({"required": needed} if needed else {})}
     return {"name": name, "description": description, "parameters": parameters}

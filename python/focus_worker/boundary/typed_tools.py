@@ -8,9 +8,11 @@ from collections.abc import Awaitable, Callable, Collection
 from typing import TYPE_CHECKING, Any
 
 from ..runtime.calls import FRAME, Unsupported
+from .descriptions import add_descriptions, fields_of
 from .hints import UNREAD, options_of, signature_of, written_hints
 from .pydantic_types import Adapter, BadArgument, Schema
 from .records import classes_in, is_enum, is_typed_dict
+from .signatures import Signature
 from .tools import parameter_hints, tool_schema
 from .values import native
 
@@ -41,11 +43,17 @@ class TypedTool:
         function: Callable[..., object],
         owner: type = object,
         hidden: Collection[str] = (),
+        bound: Collection[str] = (),
     ) -> None:
-        """owner is the class that has the function as a method."""
+        """owner is the class that has the function as a method. bound names the keywords of a partial method."""
         self.method = function
         self.hidden = hidden
-        described: Schema = tool_schema(name, function, hidden)
+        self.bound = bound
+        hidden = {*hidden, *bound}
+        self.fields = {key: field for key, field in fields_of(function).items() if key not in hidden}
+        required = {key for key, field in self.fields.items() if field.is_required()}
+        optional = (Signature.of(function).optional | self.fields.keys()) - required
+        described: Schema = tool_schema(name, function, hidden, optional)
         self.parameters: Schema = described["parameters"]
         self.schema: ToolSchema = {"name": name, "description": described["description"], "parameters": self.parameters}
         self.converters: dict[str, Callable[[object], object]] = {}
@@ -57,7 +65,7 @@ class TypedTool:
             elif parameter not in hidden and UNREAD in options_of(hint):
                 why = f"focus cannot read {written_hints(function)[parameter]!r}"
                 self.warn(parameter, f"because {why}. Import or define its names at the top level of the module")
-        self.fields = fields_of(function)
+        add_descriptions(function, self.parameters["properties"])
         # To read a signature and to bind it take longer than a quick tool, so the last results are kept.
         self.last_function: object = None
         self.signature = inspect.Signature()
@@ -89,7 +97,9 @@ class TypedTool:
                 self.signature = signature_of(method)
                 self.last_function, self.last_names = function, None
             if type(arguments) is not dict or arguments.keys() != self.last_names:
-                self.signature.bind(**arguments)
+                self.signature.bind(**{**dict.fromkeys(self.fields), **arguments})
+                if taken := sorted(arguments.keys() & self.bound):
+                    raise BadArgument(f"got an unexpected keyword argument {taken[0]!r}")
                 self.last_names = set(arguments)
         except TypeError as error:
             raise BadArgument(str(error)) from None
@@ -140,13 +150,12 @@ class TypedTool:
                 continue
             if field.is_required():
                 raise BadArgument(f"{name}: Field required")
-            typed[name] = field.get_default(call_default_factory=True)
+            typed[name] = default_of(field, {**arguments, **typed})
         return {**arguments, **typed}
 
 
-def fields_of(function: object) -> dict[str, Any]:
-    """Returns the defaults that are a `Field` of pydantic 2. Python would pass the Field itself for a missing argument."""
-    defaults = {name: one.default for name, one in signature_of(function).parameters.items()}
-    return {
-        name: one for name, one in defaults.items() if type(one).__name__ == "FieldInfo" and hasattr(one, "is_required")
-    }
+def default_of(field: Any, arguments: dict[str, object]) -> object:
+    """Returns the default of a `Field`. Its factory can ask for the other arguments."""
+    if getattr(field, "default_factory_takes_validated_data", False):
+        return field.default_factory(arguments)
+    return field.get_default(call_default_factory=True)

@@ -9,7 +9,9 @@ from typing import Any
 from ..adapters.environments.base import Environment
 from ..adapters.environments.games import TOOL, hinted_role
 from ..adapters.environments.tools import WithTools
+from ..boundary.members import undecorated
 from ..boundary.signatures import is_async
+from ..boundary.tool_objects import ToolObject, is_tool_object, schema_of
 from ..boundary.typed_tools import TypedTool
 from ..runtime.calls import Unsupported
 
@@ -64,14 +66,15 @@ def add_functions(environment: Environment, functions: tuple[Callable[..., objec
     """Adds plain functions as tools. The model is shown them before the methods, as in TRL."""
     if not isinstance(environment, WithTools):
         raise Unsupported(f"an environment of {environment.convention} takes no further tools: remove `tools`")
-    names = [getattr(function, "__name__", "") for function in functions]
+    described = [undecorated(function) for function in functions]
+    names = [schema_of(one)["name"] if is_tool_object(one) else getattr(one, "__name__", "") for one in described]
     for name, function in zip(names, functions):
-        if not name.isidentifier():
+        if not name.isidentifier() and not is_tool_object(function):
             raise Unsupported(f"the model calls a tool by its name, and {function!r} has none: define it with `def`")
         if [*names, *environment.methods, *environment.operations].count(name) > 1:
             raise Unsupported(f"two tools have the name {name}: rename one")
     environment.functions = dict(zip(names, functions))
-    for name, function in zip(names, functions):
-        environment.typed[name] = TypedTool(name, function)
+    for name, one in zip(names, described):
+        environment.typed[name] = ToolObject(name, one) if is_tool_object(one) else TypedTool(name, one)
     environment.tools = [*(environment.typed[name].schema for name in names), *environment.tools]
-    environment.waits = environment.waits or any(map(is_async, functions))
+    environment.waits = environment.waits or any(is_async(one) or is_tool_object(one) for one in described)

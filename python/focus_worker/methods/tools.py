@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import keyword
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from focus_rollouts.context import (
@@ -36,11 +36,11 @@ def checked_arguments(text: str, mistake_in: Callable[[object], str]) -> Any:
     return arguments
 
 
-def tool_of(name: str, method: Callable[..., object]) -> TypedTool:
+def tool_of(name: str, method: Callable[..., object], bound: Collection[str] = ()) -> TypedTool:
     """Describes a method of a manager, or a function of a sub-agent."""
     if name.endswith("_") and keyword.iskeyword(name[:-1]):
         name = name[:-1]
-    return TypedTool(name, method, type(getattr(method, "__self__", None)), hidden=own_parameters(method))
+    return TypedTool(name, method, type(getattr(method, "__self__", None)), own_parameters(method), bound)
 
 
 def own_parameters(method: object) -> list[str]:

@@ -1,6 +1,9 @@
 """Tests of the worker with pydantic and NumPy. The stage `worlds` runs them."""
 
 import json
+import operator
+import re
+from typing import Annotated
 
 import numpy.random
 import pydantic
@@ -58,6 +61,37 @@ class WithPydantic(Case):
         for given in ({"name": "A"}, {"name": "A", "bags": 1}):
             self.assertEqual(book(**convert(given)), pydantic.validate_call(book)(**given))
         self.assertRaisesRegex(BadArgument, "name", convert, {})
+
+    def test_fields_describe_and_require_as_in_pydantic(self):
+        def book(
+            *,
+            seat: Annotated[str, pydantic.Field(description="Such as 3A")],
+            meals: Annotated[list, pydantic.Field(default_factory=list)],
+            name: str = pydantic.Field(description="As in the passport"),
+            bags: Annotated[int, pydantic.Field(description="At most 2")] = 1,
+            age: int = pydantic.Field(30, description="In years"),
+        ):
+            return seat, meals, name, bags, age
+
+        tool, want = TypedTool("book", book), pydantic.TypeAdapter(book).json_schema()
+        self.assertEqual(tool.parameters["required"], want["required"])
+        for name, schema in tool.parameters["properties"].items():
+            self.assertEqual(schema.get("description"), want["properties"][name].get("description"), name)
+        given = {"seat": "1A", "name": "A"}
+        self.assertEqual(tool.call(operator.call, book, given), pydantic.validate_call(book)(**given))
+
+    def test_descriptions_inside_of_records(self):
+        more = (
+            "import pydantic; from typing import Annotated, NotRequired\n"
+            "class Key(TypedDict): id: NotRequired[Annotated[int, 'Of the key']]\n"
+            "@dataclasses.dataclass\nclass Room: keys: list[Annotated[Key, 'One key']]\n"
+            "class Stay(pydantic.BaseModel):\n"
+            "    room: Annotated[Room | None, 'Where']\n"
+            "    days: int = pydantic.Field(description='How long')"
+        )
+        schema, _ = self.load("Annotated[Stay, 'A stay']", more=more)
+        texts = re.findall(r'"description": "(.*?)"', json.dumps(schema))
+        self.assertEqual(texts, ["Of the key", "One key", "Where", "How long", "What to buy.\\nA stay"])
 
     def test_a_hint_that_pydantic_refuses(self):
         more = "class Own: pass\n@dataclasses.dataclass\nclass Odd: own: Own"

@@ -52,6 +52,7 @@ class True_:
     ndim = 0
     def item(self): return True
 class Store:
+    tools = ["order"]
     def reset(self): return "Go."
     def order(self, count: int, size: "Missing" = 1, function=None) -> "Missing":
         self.done = True_()

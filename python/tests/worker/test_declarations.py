@@ -164,7 +164,8 @@ class FormsTest(Warned):
             (["def step(self, to): return self.hint(), 0, True", helper, "tools = []"], [], ""),
         ):
             with self.subTest(methods):
-                self.assertEqual(self.play(game(*methods), "Game", {}, ["go"]), (1, tools))
+                listed = [f"tools = {tools}"] if tools else []
+                self.assertEqual(self.play(game(*methods, *listed), "Game", {}, ["go"]), (1, tools))
                 self.assert_warning(warning)
 
 

@@ -263,7 +263,7 @@ class Forms(Played):
             self.assertEqual(message["tool_calls"], [{"id": "a", "name": "look", "arguments": {"at": 1}}])
 
     def test_an_attribute_done_that_only_looks_true_stops_the_job(self):
-        source = "class Hunt:\n def reset(self): pass\n def dig(self, done): self.done = done"
+        source = "class Hunt:\n tools = ['dig']\n def reset(self): pass\n def dig(self, done): self.done = done"
         for done in 0, 2, ["a"], False:
             self.play(source, "Hunt", {}, [("dig", {"done": done})])
         for done in 1, [True]:

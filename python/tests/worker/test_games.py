@@ -70,6 +70,7 @@ class Shop:
 class Talking(Shop):
     def step(self, reply: str) -> tuple[str, float, bool]: return "Thanks.", 0.5, False
 class Database:
+    tools = ["operation", "schemas"]
     def reset(self): pass
     def schemas(self): return "users(id)"
     def operation(self, table, kind): return "Done."

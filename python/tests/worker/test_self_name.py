@@ -4,6 +4,8 @@ from played import Played
 
 SOURCE = """
 class Sum:
+    tools = ["add", "double"]
+
     def reset(s): s.total = 0
     def add(s, x: int): s.total += x
     @staticmethod

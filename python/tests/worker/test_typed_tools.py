@@ -1,6 +1,5 @@
 """Typed parameters of tools. needs_packages.py has the tests with pydantic."""
 
-import functools
 import importlib.util
 import pathlib
 import sys
@@ -8,8 +7,6 @@ import tempfile
 import unittest
 from unittest import mock
 
-from focus_worker.adapters.environments.games import methods_beside_step
-from focus_worker.boundary.declarations import Guesses
 from focus_worker.boundary.pydantic_types import BadArgument
 from focus_worker.boundary.typed_tools import TypedTool
 from focus_worker.runtime.calls import FRAME, Unsupported
@@ -93,10 +90,6 @@ class Plain(Case):
             self.assertEqual((schema, convert("big")), (SIZE | ABOUT, self.module.Size.BIG if declared else "big"))
             self.assertEqual(self.warnings, [])
         self.assertRaisesRegex(Unsupported, "typed_arguments of buy is 'no'", self.load, "Size", declared="no")
-
-    def test_a_game_can_have_a_cached_tool(self):
-        game = type("Game", (), {"buy": functools.cache(self.shop("str").buy)})
-        self.assertEqual(methods_beside_step(game, Guesses()), (["buy"], []))
 
     def test_bare_containers(self):
         self.assertEqual(self.load("List")[0], {"type": "array"} | ABOUT)

@@ -50,7 +50,7 @@ func TestAConstantRewardTriesTheOtherForm(t *testing.T) {
 
 func TestTheStartListsTheTools(t *testing.T) {
 	slowtest.Mark(t)
-	path := textFile(t, "env.py", "class E:\n def reset(self): pass\n def look(self): pass\n def step(self, to): return to\n def get_reward(self): return 1")
+	path := textFile(t, "env.py", "class E:\n tools = ['look', 'step']\n def reset(self): pass\n def look(self): pass\n def step(self, to): return to\n def get_reward(self): return 1")
 	code, printed := playThinker(t, "run", 1, "python: {workers: 1}, tasks: TASKS, env: "+path)
 	require.Equal(t, cmd.ExitDone, code, printed)
 	assert.Contains(t, printed, "the model can call look, step\n")

@@ -18,6 +18,7 @@ class Wrapping(enum.Enum):
     PAPER = "paper"
     BOX = "box"
 class Post:
+    tools = ["price", "run", "wrap"]
     def reset(self, **row): self.chosen = None
     def wrap(self, wrapping: Wrapping): self.chosen = wrapping
     def run(self, code: str): exec(code)

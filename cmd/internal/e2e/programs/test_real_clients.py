@@ -50,6 +50,8 @@ def keys(make, row, name, choices):
 
 def shop(get):
     class Shop:
+        tools = ["buy"]
+
         async def reset(self, budget, **row):
             self.left = budget - int(await get("fee"))
 
@@ -131,6 +133,8 @@ class RealClientsTest(unittest.IsolatedAsyncioTestCase):
             return n * n
 
         class Squares:
+            tools = ["add"]
+
             async def reset(self, **row):
                 self.stack, self.sum = contextlib.AsyncExitStack(), 0
                 self.client = await self.stack.enter_async_context(mcp.Client(server))
@@ -156,6 +160,8 @@ class RealClientsTest(unittest.IsolatedAsyncioTestCase):
         right = "select city, count(*) from orders group by city"
 
         class Orders:
+            tools = ["query"]
+
             def reset(self, expected, **row):
                 self.expected, self.hits = expected, 0
 
@@ -175,6 +181,8 @@ class RealClientsTest(unittest.IsolatedAsyncioTestCase):
             place: tuple[int, str]
 
         class Plane:
+            tools = ["book"]
+
             def reset(self, wanted, **row):
                 self.wanted, self.booked = wanted, []
 

@@ -19,6 +19,7 @@ _ONE_CALL = {"start_anchor": "\n", "fields": {"tool_calls": {"content": "json"}}
 class Episode:
     """The job's environment. It relays calls, as python/wire.md describes, so `call` must stay its only tool."""
 
+    tools = ("call",)
     _focus_relays: ClassVar[list[dict[str, Any]]]
     # The Python worker must be able to reach the tools from this class. Otherwise it takes a tool that was defined in a
     # notebook for code that the model has written.

@@ -67,6 +67,10 @@ class Environment:
     async def prepare(self, call: Call) -> None:
         """Finishes the loading, for an adapter that must run async code of the user for that."""
 
+    def unchecked(self) -> Sequence[str]:
+        """Returns the names of the tools that check their arguments themselves."""
+        return self.operations
+
     async def new(self, call: Call, *args: object, **kwargs: object) -> Any:
         """Returns a new state. The call remembers it, so that it is released if the session cannot be opened."""
         call.made = await call.run(self.make, *args, **kwargs)

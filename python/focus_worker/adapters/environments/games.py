@@ -5,13 +5,14 @@ from __future__ import annotations
 import difflib
 import inspect
 import typing
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Mapping
 from contextlib import suppress
 
 from ...boundary.declarations import Guesses
 from ...boundary.hints import class_of, hint_of, innermost
+from ...boundary.members import Form, Method, methods_of
 from ...boundary.signatures import Signature
-from ...boundary.tools import is_method, self_names
+from ...boundary.tools import self_names
 from ...boundary.values import native
 from ...runtime.blame import JobError
 from ...runtime.calls import Unsupported
@@ -105,34 +106,30 @@ def declares_text(kind: type) -> bool:
 NO_TOOLS = ("reset", "step", "get_reward", "close", "render", "seed")
 
 
-def methods_beside_step(kind: type, guesses: Guesses) -> tuple[list[str], list[str]]:
-    """Returns the tools of a class that also has `step`, and its other public methods that nothing calls.
+def methods_beside_step(kind: type, methods: Mapping[str, Method], guesses: Guesses) -> tuple[list[str], list[str]]:
+    """Returns the tools of a class that has `step` and lists none, and its other public methods that nothing calls.
 
-    The attribute `tools` names the tools. Without it, they are the public methods with a docstring that the
-    class does not use itself.
+    The tools are the public methods with a docstring that the class does not use itself.
     """
-    members = inspect.getmembers(kind, is_method)
-    methods = {name: one if inspect.isfunction(one) else inspect.unwrap(one) for name, one in members}
-    named = getattr(kind, "tools", None)
-    if isinstance(named, (list, tuple)) and all(isinstance(name, str) and name in methods for name in named):
-        return list(named), []
     used = used_by(kind, [name for name in methods if name in NO_TOOLS or name.startswith("__")])
-    public = [
-        name
-        for name, method in methods.items()
-        if name[0] != "_" and name not in NO_TOOLS and "-packages" not in method.__code__.co_filename
-    ]
+    public = sorted(name for name in methods if name[0] != "_" and name not in NO_TOOLS and is_own(methods[name]))
     # GEM's interface has helpers for the trainer, such as `spawn` and `sample_random_action`.
     public = [name for name in public if not any(name in vars(base) for base in gem_bases(kind))]
     free = [name for name in public if name not in used]
-    tools = [name for name in free if methods[name].__doc__]
+    tools = [name for name in free if methods[name].looks_like_tool]
     advice = f"List the tools in the class, as in tools = {tools}"
-    if helpers := [name for name in public if name in used and methods[name].__doc__]:
+    if helpers := [name for name in public if name in used and methods[name].looks_like_tool]:
         guesses.add(f"the model cannot call {', '.join(helpers)}, only because {kind.__name__} uses the name. {advice}")
     interfaces = [base for base in kind.__mro__ if "step" in getattr(base, "__abstractmethods__", ())]
     if inherited := [name for name in tools if any(name in vars(base) for base in interfaces)]:
         guesses.add(f"the model can call {', '.join(inherited)}, which an abstract base class defines. {advice}")
-    return tools, [name for name in free if not methods[name].__doc__]
+    return tools, [name for name in free if not methods[name].looks_like_tool]
+
+
+def is_own(method: Method) -> bool:
+    """Says whether a method is written in the user's code, and not in an installed package. Its decorator can be."""
+    code = getattr(inspect.unwrap(method.function), "__code__", None)
+    return code is None or "-packages" not in code.co_filename
 
 
 def gem_bases(kind: type) -> list[type]:
@@ -158,7 +155,7 @@ def misnamed_reward(kind: type) -> str:
     """Returns a warning if a class lacks get_reward, and has an unused method that may be meant as that. Else ""."""
     if hasattr(kind, "get_reward"):
         return ""
-    methods = [name for name, _ in inspect.getmembers(kind, is_method)]
+    methods = sorted(name for name, method in methods_of(kind).items() if method.form is Form.FUNCTION)
     for name in methods:
         letters = name.lower().replace("_", "")
         is_alike = letters in REWARD_NAMES or difflib.SequenceMatcher(None, letters, "getreward").ratio() > 0.85

@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from ...boundary.declarations import Guesses
+from ...boundary.members import listed_tools
 from ...boundary.messages import add_observation, observation_for_wire, prompt_of
 from ...boundary.metrics import metrics_of
 from ...boundary.results import as_score
@@ -56,12 +57,7 @@ class Gymnasium(WithTools):
             self.tasks = "rows"  # `reset` asks for columns
         takes_columns = reset.keywords or bool(set(reset.names) - {"seed"})
         self.either = takes_columns and not reset.missing({"seed", "options"})
-        only_named = as_written() or "gymnasium" in packages_of(self.kind)
-        tools, self.unused = methods_beside_step(self.kind, Guesses() if only_named else self.guesses)
-        named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
-        if not named and only_named:
-            tools, self.unused = [], tools + self.unused
-        self.offer(tools, made)
+        self.offer(self.chosen_tools(), made)
         self.waits = self.waits or is_async(made.step)
         # If get_reward cannot count anyway, the user gets no warning about it.
         cannot_count = hasattr(made, "get_reward") and not self.tools and why_not_scored(made)
@@ -77,6 +73,22 @@ class Gymnasium(WithTools):
             self.guesses.add(misnamed_reward(self.kind))
         self.running_score = RunningScore(made)
         check_actions(made)
+
+    def chosen_tools(self) -> list[str]:
+        """Returns the names of the methods that are tools, and notes the public ones that nothing calls."""
+        only_listed = as_written() or "gymnasium" in packages_of(self.kind)
+        guesses = Guesses()
+        tools, unused = methods_beside_step(self.kind, self.members, guesses)
+        listed = listed_tools(self.kind, self.members, may_be_data=only_listed or not tools)
+        if listed is not None:
+            return listed
+        if only_listed:
+            self.unused = tools + unused
+            return []
+        self.unused = unused
+        for text in guesses.texts:
+            self.guesses.add(text)
+        return tools
 
     async def open(self, call: Call, frame: Frame) -> tuple[Any, Any]:
         state = await self.new(call, **self.options)

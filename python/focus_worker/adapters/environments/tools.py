@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-import inspect
+import functools
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from ...boundary.forms import listed_flag, shown
+from ...boundary.members import Form, Method, check_usable, methods_of
 from ...boundary.messages import for_wire, result_content
+from ...boundary.metrics import metrics_of
 from ...boundary.pydantic_types import BadArgument
 from ...boundary.results import as_score, describe, mistake_of, split_mistake
 from ...boundary.schemas import checked_schemas
-from ...boundary.signatures import Signature, is_async
+from ...boundary.signatures import Signature
+from ...boundary.tool_objects import ToolObject, content_of_result, is_tool_result, marks_of_result
 from ...boundary.tools import self_names
 from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
@@ -47,11 +51,24 @@ class WithTools(Environment):
         self.unused = [name for name in self.unused if name not in self.operations]
         self.methods = names = [name for name in names if name not in self.operations]
         self.functions: dict[str, object] = {}  # further tools by their names, which all states share
-        self.typed = {
-            name: TypedTool(name, getattr(self.kind, name), self.kind, self_names(self.kind, name)) for name in names
-        }
+        self.typed = {name: self.tool_of(name) for name in names}
         self.tools = [*(tool.schema for tool in self.typed.values()), *described]
-        self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
+        self.waits = any(one.waits for one in self.members.values())
+
+    @functools.cached_property
+    def members(self) -> dict[str, Method]:
+        return methods_of(self.kind)
+
+    def tool_of(self, name: str) -> TypedTool | ToolObject:
+        """Describes a method, or refuses it if its decorator has hidden how to call it."""
+        method = self.members[name]
+        check_usable(self.kind, method, (Form.FUNCTION, Form.CLASS, Form.OBJECT))
+        if method.form is Form.OBJECT:
+            return ToolObject(name, method.function)
+        return TypedTool(name, method.function, self.kind, self_names(self.kind, name), method.bound_keywords)
+
+    def unchecked(self) -> Sequence[str]:
+        return [*self.operations, *(name for name, tool in self.typed.items() if isinstance(tool, ToolObject))]
 
     async def use(self, call: Call, state: object, tool: StepCall) -> StepAnswer:
         """Runs a tool call of the model. The model reads an error of the tool as its result."""
@@ -60,8 +77,11 @@ class WithTools(Environment):
             returned = await self.run_tool(call, state, name, tool["arguments"])
             if name == "step" and self.guessed_step:
                 check_no_game(self.kind, returned)
+            marks: StepAnswer = {}
+            if is_tool_result(returned):
+                returned, marks = content_of_result(returned), marks_of_result(returned)
             result, blamed = split_mistake(returned)
-            answer: StepAnswer = {**tool_result(name, result), **blamed}
+            answer: StepAnswer = {**tool_result(name, result), **blamed, **marks}
         except BadArgument as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
         except (Exception, SystemExit) as error:  # TRL shows the message to the model, and the episode goes on
@@ -78,9 +98,11 @@ class WithTools(Environment):
         # The attribute `done` lets a tool end the episode, which TRL cannot do. Only a boolean counts, because a class
         # can also have a tool, a list or a counter of this name.
         done = getattr(state, "done", None)
-        if native(done) is True:
+        if native(done) is True or answer["done"]:
             try:
-                return {**answer, "done": True, **await self.outcome(call, state), **blamed}
+                outcome = await self.outcome(call, state)
+                metrics = metrics_of(answer.get("metrics"), outcome.get("metrics"))
+                return {**answer, "done": True, **outcome, **metrics, **blamed}
             except Limit:  # if this error were raised, the model would read that its tool was too slow
                 return {**answer, "done": True, "late_score": True}
         if done is not None and done is not False and listed_flag(done):

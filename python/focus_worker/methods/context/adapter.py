@@ -31,7 +31,7 @@ from ..forms import tool_text
 from ..loading import UNKNOWN, bind, code_object
 from ..questions import NoRoom
 from ..reads import declaration, names_used
-from ..tools import is_mistake, tool_of, use_tool
+from ..tools import is_mistake, use_tool
 from ..unshared import Unshared
 from .built_in import UnusableNotes, built_in_section, extended_section
 from .choice import find_manager
@@ -45,7 +45,7 @@ from .managers import (
     refuse_hooks,
     relieved,
     token_limit,
-    tool_names,
+    tools_of,
     wants_final_answer,
 )
 from .operations import Operation, operations_of
@@ -70,7 +70,7 @@ class Adapter:
         if getattr(self.compact, "__func__", None) in (ContextManager.compact, BuiltIn.compact):
             self.compact = None
         self.hooks = Hooks(owner, self.compact)
-        tools: list[TypedTool | Operation] = [tool_of(name, getattr(owner, name)) for name in tool_names(type(owner))]
+        tools: list[TypedTool | Operation] = [*tools_of(owner)]
         tools += operations_of(owner)
         self.tools = {tool.schema["name"]: tool for tool in tools}
         if not self.compact and not tools and not any(self.hooks.about.values()) and not own_settings(owner):

@@ -9,7 +9,7 @@ from focus_rollouts.context._sections import is_built_in
 
 from ...runtime.calls import Unsupported
 from ..loading import find
-from .managers import tool_names
+from .managers import has_tools
 
 if TYPE_CHECKING:
     from ...runtime.frames import Frame
@@ -19,7 +19,7 @@ def find_manager(module: types.ModuleType, frame: Frame) -> Any:
     values = vars(module)
     built_in = [name for name, value in values.items() if has_built_in(value)]
     if not built_in or frame.get("name"):
-        found = find(module, frame, "compact", lambda kind: bool(tool_names(kind)))
+        found = find(module, frame, "compact", has_tools)
     elif len(built_in) == 1 and not has_own_manager(module):
         found = values[built_in[0]]
     else:
@@ -40,5 +40,5 @@ def has_built_in(value: object) -> bool:
 def has_own_manager(module: types.ModuleType) -> bool:
     values = vars(module)
     own = [value for value in values.values() if isinstance(value, type) and value.__module__ == module.__name__]
-    classes = [kind for kind in own if hasattr(kind, "compact") or tool_names(kind)]
+    classes = [kind for kind in own if hasattr(kind, "compact") or has_tools(kind)]
     return callable(values.get("compact")) or not all(map(is_built_in, classes))

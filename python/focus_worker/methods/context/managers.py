@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from focus_rollouts.context import (
@@ -17,11 +17,14 @@ from focus_rollouts.context import (
 from focus_rollouts.context._built_in import added_names
 
 from ...boundary.forms import converted, listed_flag, shown, warn
+from ...boundary.members import Form, check_usable, listed_tools, methods_of
 from ...boundary.records import is_enum
 from ...boundary.signatures import is_async
+from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
 from ...runtime.calls import Unsupported
 from ..loading import definition_of
+from ..tools import tool_of
 
 if TYPE_CHECKING:
     from ..messages import BuiltInTrigger
@@ -119,17 +122,30 @@ def tool_names(kind: type) -> list[str]:
     # The user's file can also define enums and pydantic models for parameters. Their methods are no tools.
     if issubclass(kind, Trigger) or is_enum(kind):
         return []
-    bases = [
-        base for base in reversed(kind.__mro__) if not base.__module__.startswith(("pydantic.", "focus_rollouts."))
-    ]
-    names = dict.fromkeys(name for base in bases for name in vars(base))
     hooks = ("compact", *HOOKS) if issubclass(kind, ContextManager) else ("compact",)
-    methods = {name: getattr(kind, name) for name in names if not name.startswith("_") and name not in hooks}
-    return [
-        name
-        for name, method in methods.items()
-        if (inspect.isfunction(method) or inspect.ismethod(method)) and method.__doc__
-    ]
+    methods = methods_of(kind)
+    return [name for name, one in methods.items() if name[0] != "_" and name not in hooks and one.looks_like_tool]
+
+
+def has_tools(kind: type) -> bool:
+    """Says whether a class could be a manager that has only tools."""
+    with suppress(Unsupported):  # the list of any other class in the file is no matter of focus
+        return bool(tool_names(kind) or listed_tools(kind, methods_of(kind), may_be_data=True))
+    return False
+
+
+def tools_of(owner: object) -> list[TypedTool]:
+    """Describes the methods that the manager's class lists in `tools`, or else those that tool_names finds."""
+    kind = type(owner)
+    methods, names = methods_of(kind), tool_names(kind)
+    listed = listed_tools(kind, methods, may_be_data=not names)
+    tools = []
+    for name in names if listed is None else [name for name in methods if name in listed]:
+        check_usable(kind, methods[name], (Form.FUNCTION, Form.CLASS))
+        tool = tool_of(name, methods[name].function_of(owner), methods[name].bound_keywords)
+        tool.method = getattr(owner, name)
+        tools.append(tool)
+    return tools
 
 
 def refuse_hooks(owner: object) -> None:
