@@ -23,7 +23,7 @@ conda_python() { conda_tool "python=$1" >&2 && echo "$cache/conda/python-$1/bin/
 python_of() {
 	case $1 in
 	# The stages put these on each other's path, so they need the same Python.
-	train | peft | notebook | trainer-sources | verl-* | skyrl-* | engines | sglang | tinker-skyrl) conda_python "$trainers_python" ;;
+	train | peft | notebook | trainer-sources | verl-* | skyrl | engines | sglang | tinker-skyrl) conda_python "$trainers_python" ;;
 	trl-newest) conda_python "$newest_python" ;;
 	trl-oldest) conda_python "$oldest_python" ;;
 	*) command -v python3 ;;

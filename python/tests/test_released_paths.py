@@ -44,9 +44,8 @@ class PickleTest(unittest.TestCase):
         self.assertEqual(pixels(pictures(self.objects["row with pictures"])), want)
         self.assertEqual(pixels(pictures({"pictures": self.objects["pack"].pictures})), want)
 
-    def test_experts_have_the_truth_value_of_a_list(self) -> None:
+    def test_experts_keep_their_values(self) -> None:
         self.assertEqual(self.objects["experts"].tolist(), [[[3, 5]], [[0, 7]]])
-        self.assertTrue(self.objects["experts"])
 
     def test_errors_have_todays_classes(self) -> None:
         failed, done, bad_task = self.objects["errors"]

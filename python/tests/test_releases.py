@@ -28,7 +28,7 @@ def installed(**versions):
 
 class ReleasesTest(unittest.TestCase):
     def test_each_plug_in_refuses_an_old_release(self):
-        old = {"trl": "1.9.2", "verl": "0.8.0", "skyrl": "0.2.1", "slime": "0.2.0", "miles": "0.0.9"}
+        old = {"trl": "1.20.3", "verl": "0.8.0", "skyrl": "0.4.0", "slime": "0.2.0", "miles": "0.0.9"}
         for name, version in (old | {"tinker": "0.38.0"}).items():
             with (
                 self.subTest(name),
@@ -47,10 +47,10 @@ class ReleasesTest(unittest.TestCase):
 
     def test_an_untested_release_gives_one_warning(self):
         for trl, transformers, want in [
-            ("1.20.0", "5.19.0", []),
+            ("1.21.0", "5.19.0", []),
             ("1.21.7", "5.27.1", []),
             ("1.22.0.dev0", "5.27.1", ["trl 1.22.0.dev0"]),
-            ("1.20.0", "5.18.0", ["transformers 5.18.0"]),
+            ("1.21.0", "5.18.0", ["transformers 5.18.0"]),
             ("1.100.0", "6.0.0rc1", ["trl 1.100.0 and transformers 6.0.0rc1"]),
         ]:
             with (
@@ -67,11 +67,9 @@ class ReleasesTest(unittest.TestCase):
             for library in getattr(_releases, name.upper()):
                 self.assertIn(library.requirement, EXTRAS[name])
         for library in _releases.TRL:
-            for file, (major, minor) in (
-                ("examples/train/requirements.txt", library.newest),
-                (".ci/pins/trl-oldest.txt", library.oldest),
-            ):
-                self.assertIn(f"{library.name}=={major}.{minor}.", (REPOSITORY / file).read_text())
+            major, minor = library.newest
+            pins = (REPOSITORY / "examples/train/requirements.txt").read_text()
+            self.assertIn(f"{library.name}=={major}.{minor}.", pins)
 
     def test_each_folder_of_the_package_is_installed(self):
         root = REPOSITORY / "python"

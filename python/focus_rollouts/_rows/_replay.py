@@ -22,14 +22,11 @@ def for_slime(experts: NDArray[Any] | None, kept: Sets | None) -> dict[str, Any]
 
 
 class _Routes(np.ndarray[Any, Any]):
-    """SkyRL 0.3 expects nested lists, which take 16 times the memory. Of a list it needs only the truth value."""
-
-    def __bool__(self) -> bool:
-        return len(self) > 0
+    """Pickles that earlier releases wrote have their routed experts in this class."""
 
 
 def skyrl_experts(experts: NDArray[Any]) -> NDArray[Any]:
-    return (experts if experts.dtype == np.uint8 else experts.astype(np.int16)).view(_Routes)
+    return experts if experts.dtype == np.uint8 else experts.astype(np.int16)
 
 
 def skyrl_supports(kept: Sequence[Sets], top_k: int) -> list[Any]:

@@ -30,9 +30,9 @@ class Library(NamedTuple):
         return f"{self.name}>={self.oldest[0]}.{self.oldest[1]},<{self.newest[0]}.{self.newest[1] + 1}"
 
 
-TRL = (Library("trl", (1, 20), (1, 20), (1, 21)), Library("transformers", (5, 0), (5, 19), (5, 27)))
+TRL = (Library("trl", (1, 21), (1, 21), (1, 21)), Library("transformers", (5, 0), (5, 19), (5, 27)))
 VERL = (Library("verl", (0, 9), (0, 9), (0, 10)),)
-SKYRL = (Library("skyrl", (0, 3), (0, 3), (0, 5)),)
+SKYRL = (Library("skyrl", (0, 5), (0, 5), (0, 5)),)
 SLIME = (Library("slime", (0, 3), (0, 3), (0, 3)),)
 MILES = (Library("miles", (0, 1), (0, 1), (0, 1)),)
 TINKER = (Library("tinker", (0, 43), (0, 43), (0, 43)),)

@@ -62,7 +62,8 @@ class SkyRLTest(GradientTest):
 
     def advantages(self, rows, prompts, step_wise):
         out = self.output(rows)
-        checks = load("skyrl/train/utils/trainer_utils.py", "validate_generator_output", "_validate_step_wise_fields")
+        names = "validate_generator_output", "_validate_step_wise_fields", "_validate_per_token_side_channels"
+        checks = load("skyrl/train/utils/trainer_utils.py", *names, SAMPLE_SUPPORT_FIELD="rollout_sample_support")
         checks.validate_generator_output(prompts * SIZE, out, step_wise=step_wise)
         grpo = load(
             "skyrl/backends/skyrl_train/utils/ppo_utils.py",

@@ -8,7 +8,6 @@ from unittest import mock
 
 import routed
 from focus_rollouts import Job, JobError
-from focus_rollouts.plugins import _releases
 from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, mean_reward
 from test_skyrl_plugin import SkyRLTrainerTest
 
@@ -92,154 +91,142 @@ class WithoutWorkers(SkyRLTrainerTest):
         return [str(one.message) for one in caught if "judges only that part" in str(one.message)]
 
 
-if not _releases.is_at_least(_releases.SKYRL[0], (0, 5)):
+class SettingsTest(WithoutWorkers):
+    def test_a_loss_must_correct_single_tokens(self):
+        with self.assertRaisesRegex(JobError, r"as if the present ones had sampled them.*\[staleness-uncorrected\]"):
+            self.warned(REINFORCE)
+        by_token = f"{CORRECTION}.tis_ratio_type=token"
+        mask = [f"{CORRECTION}.token_mask_is_threshold_{end}" for end in ("low=0.5", "high=2.0")]
+        for settings in (
+            [],
+            [REINFORCE, by_token],
+            [REINFORCE, *mask],
+            [REINFORCE, "trainer.algorithm.use_tis=true"],
+        ):
+            self.assertEqual(self.warned(*settings, set=FOLDS), [], settings)
 
-    class OldReleaseTest(SkyRLTrainerTest):
-        def test_it_is_refused(self):
-            with self.assertRaisesRegex(ValueError, r"fully_async.enabled needs SkyRL 0.5, and this is skyrl 0\.3"):
-                self.trainer(*ASYNCHRONOUS, server="unused")
+    def test_a_correction_of_whole_sequences_warns_with_folds_and_is_refused_with_trees(self):
+        for setting in (
+            GEOMETRIC,
+            f"{CORRECTION}.tis_ratio_type=sequence",
+            f"{CORRECTION}.outlier_token_is_threshold_low=0.1",
+            f"{CORRECTION}.outlier_token_is_threshold_high=9.0",
+        ):
+            with self.subTest(setting):
+                self.assertEqual(self.warned(REINFORCE, setting), [])
+                self.assertRegex(*self.warned(setting, set=FOLDS), f"only that part.*{setting.split('=')[0]}")
+                with self.assertRaisesRegex(ValueError, "shared token of a tree"):
+                    self.warned(setting, set=[TREE])
 
-else:
+    def test_refusals_hold_only_in_this_mode(self):
+        unsalted = "policy={kind: server, url: 'http://127.0.0.1:1', cache_salt: false}"
+        for key, why in ("tasks.start={own: true}", "reverse curriculum"), (unsalted, "prefix cache of older"):
+            with self.subTest(key), self.assertRaisesRegex(ValueError, why):
+                self.warned(set=[key])
+            self.assertEqual(self.warned("trainer.fully_async.enabled=false", REINFORCE, set=[key]), [])
+        self.warned("trainer.fully_async.clear_kv_cache_on_weight_sync=true", set=[unsalted])
+        self.warned("generator.inference_engine.enable_prefix_caching=false", set=[unsalted])
 
-    class SettingsTest(WithoutWorkers):
-        def test_a_loss_must_correct_single_tokens(self):
-            with self.assertRaisesRegex(
-                JobError, r"as if the present ones had sampled them.*\[staleness-uncorrected\]"
-            ):
-                self.warned(REINFORCE)
-            by_token = f"{CORRECTION}.tis_ratio_type=token"
-            mask = [f"{CORRECTION}.token_mask_is_threshold_{end}" for end in ("low=0.5", "high=2.0")]
-            for settings in (
-                [],
-                [REINFORCE, by_token],
-                [REINFORCE, *mask],
-                [REINFORCE, "trainer.algorithm.use_tis=true"],
-            ):
-                self.assertEqual(self.warned(*settings, set=FOLDS), [], settings)
+    def test_raw_logprobs_are_refused_if_the_loss_reads_them(self):
+        server = self.serve("--logprobs-mode=raw")
+        with warnings.catch_warnings(action="ignore"):
+            uncorrected = self.prepare(TASKS, REINFORCE, server=server, set=["warnings.staleness-uncorrected=ignore"])
+            self.assertEqual(len(self.train(uncorrected)), 1)
+            with self.assertRaisesRegex(JobError, "those of temperature 1"):
+                self.train(self.prepare(TASKS, server=server))
 
-        def test_a_correction_of_whole_sequences_warns_with_folds_and_is_refused_with_trees(self):
-            for setting in (
-                GEOMETRIC,
-                f"{CORRECTION}.tis_ratio_type=sequence",
-                f"{CORRECTION}.outlier_token_is_threshold_low=0.1",
-                f"{CORRECTION}.outlier_token_is_threshold_high=9.0",
-            ):
-                with self.subTest(setting):
-                    self.assertEqual(self.warned(REINFORCE, setting), [])
-                    self.assertRegex(*self.warned(setting, set=FOLDS), f"only that part.*{setting.split('=')[0]}")
-                    with self.assertRaisesRegex(ValueError, "shared token of a tree"):
-                        self.warned(setting, set=[TREE])
 
-        def test_refusals_hold_only_in_this_mode(self):
-            unsalted = "policy={kind: server, url: 'http://127.0.0.1:1', cache_salt: false}"
-            for key, why in ("tasks.start={own: true}", "reverse curriculum"), (unsalted, "prefix cache of older"):
-                with self.subTest(key), self.assertRaisesRegex(ValueError, why):
-                    self.warned(set=[key])
-                self.assertEqual(self.warned("trainer.fully_async.enabled=false", REINFORCE, set=[key]), [])
-            self.warned("trainer.fully_async.clear_kv_cache_on_weight_sync=true", set=[unsalted])
-            self.warned("generator.inference_engine.enable_prefix_caching=false", set=[unsalted])
+class LoopTest(WithoutWorkers):
+    def setUp(self):
+        super().setUp()
+        (self.dir / "reward.py").write_text(REWARD)
 
-        def test_raw_logprobs_are_refused_if_the_loss_reads_them(self):
-            server = self.serve("--logprobs-mode=raw")
-            with warnings.catch_warnings(action="ignore"):
-                uncorrected = self.prepare(
-                    TASKS, REINFORCE, server=server, set=["warnings.staleness-uncorrected=ignore"]
-                )
-                self.assertEqual(len(self.train(uncorrected)), 1)
-                with self.assertRaisesRegex(JobError, "those of temperature 1"):
-                    self.train(self.prepare(TASKS, server=server))
+    def test_rewards_get_the_steps_of_the_training_and_not_its_prompts(self):
+        self.watch()
+        self.train(self.prepare(TASKS * 2, "trainer.epochs=2", *NOT_AHEAD))
+        self.assertEqual(self.states(), [(0, 4, 0.0), (1, 4, 0.5), (2, 4, 1.0), (3, 4, 1.5)])
 
-    class LoopTest(WithoutWorkers):
-        def setUp(self):
-            super().setUp()
-            (self.dir / "reward.py").write_text(REWARD)
+    def test_a_batch_without_a_reward_makes_no_update_and_logs_no_reward(self):
+        failed, sound = self.train(self.prepare([BROKEN] * GROUPS + TASKS, *NOT_AHEAD, set=PATIENT))
+        self.assertEqual(len(self.batches), 1)
+        self.assertEqual([name for name in failed if name.startswith("reward/")], [])
+        self.assertAlmostEqual(sound["reward/avg_raw_reward"], mean_reward(self.rows()))
+        self.assertEqual(failed["focus/groups"] + sound["focus/groups"], 2 * GROUPS)
 
-        def test_rewards_get_the_steps_of_the_training_and_not_its_prompts(self):
-            self.watch()
-            self.train(self.prepare(TASKS * 2, "trainer.epochs=2", *NOT_AHEAD))
-            self.assertEqual(self.states(), [(0, 4, 0.0), (1, 4, 0.5), (2, 4, 1.0), (3, 4, 1.5)])
+    def test_a_training_without_a_reward_fails(self):
+        with self.assertRaisesRegex(JobError, "no rollout of the training has a reward"):
+            self.train(self.prepare([BROKEN] * GROUPS, set=PATIENT))
 
-        def test_a_batch_without_a_reward_makes_no_update_and_logs_no_reward(self):
-            failed, sound = self.train(self.prepare([BROKEN] * GROUPS + TASKS, *NOT_AHEAD, set=PATIENT))
-            self.assertEqual(len(self.batches), 1)
-            self.assertEqual([name for name in failed if name.startswith("reward/")], [])
-            self.assertAlmostEqual(sound["reward/avg_raw_reward"], mean_reward(self.rows()))
-            self.assertEqual(failed["focus/groups"] + sound["focus/groups"], 2 * GROUPS)
+    def test_full_batches_replace_failed_groups_and_those_with_equal_rewards(self):
+        trainer = self.prepare([BROKEN, FLAT, *TASKS, FLAT, FLAT], *FULL_BATCHES, *NOT_AHEAD)
+        generate, turn = trainer.generator.generate, asyncio.Lock()
 
-        def test_a_training_without_a_reward_fails(self):
-            with self.assertRaisesRegex(JobError, "no rollout of the training has a reward"):
-                self.train(self.prepare([BROKEN] * GROUPS, set=PATIENT))
+        async def in_order(batch):
+            async with turn:
+                return await generate(batch)
 
-        def test_full_batches_replace_failed_groups_and_those_with_equal_rewards(self):
-            trainer = self.prepare([BROKEN, FLAT, *TASKS, FLAT, FLAT], *FULL_BATCHES, *NOT_AHEAD)
-            generate, turn = trainer.generator.generate, asyncio.Lock()
+        trainer.generator.generate = in_order
+        (log,) = self.train(trainer)
+        rewards = [row["reward"] for row in self.rows() if row["reward"] not in (None, 7.0)]
+        self.assertEqual(self.batches[0]["loss_mask"].any(1).tolist(), [True] * len(rewards))
+        self.assertEqual(log["async/num_groups_dropped"], 2)
+        self.assertEqual(log["reward_dropped/avg_raw_reward"], 7.0)
+        self.assertAlmostEqual(log["reward/avg_raw_reward"], (sum(rewards) + 4 * 7.0) / 20)
+        self.assertAlmostEqual(log["focus/reward/mean"], sum(rewards) / 16)
+        self.assertAlmostEqual(log["focus/reward/mean_with_dropped"], log["reward/avg_raw_reward"])
+        self.assertEqual(log["focus/dropped/zero_spread"], 1)
 
-            async def in_order(batch):
-                async with turn:
-                    return await generate(batch)
+    def test_a_failed_group_gets_the_arrays_of_its_batch(self):
+        trainer = self.prepare(
+            [BROKEN, *TASKS[:3]],
+            "generator.inference_engine.enable_return_routed_experts=true",
+            "generator.inference_engine.enable_return_sample_support_set=true",
+            "trainer.algorithm.enable_sample_support_replay=true",
+            "trainer.algorithm.enable_score_centering=false",
+            "generator.sampling_params.top_k=3",
+            server=self.enterContext(routed.server(*routed.VLLM, "--reply=chain:3", f"--model={MODEL}")),
+        )
+        self.train(trainer)
+        (data,) = self.batches
+        experts, is_trained = data["rollout_expert_indices"], data["loss_mask"].any(1).tolist()
+        self.assertCountEqual(is_trained, [False] + [True] * 12)
+        self.assertEqual(len(data["rollout_sample_support"]), 13)
+        for i in itertools.compress(range(13), is_trained):
+            ids = data["sequences"][i][data["attention_mask"][i].bool()]
+            routed.assert_experts(ids, experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]])
 
-            trainer.generator.generate = in_order
-            (log,) = self.train(trainer)
-            rewards = [row["reward"] for row in self.rows() if row["reward"] not in (None, 7.0)]
-            self.assertEqual(self.batches[0]["loss_mask"].any(1).tolist(), [True] * len(rewards))
-            self.assertEqual(log["async/num_groups_dropped"], 2)
-            self.assertEqual(log["reward_dropped/avg_raw_reward"], 7.0)
-            self.assertAlmostEqual(log["reward/avg_raw_reward"], (sum(rewards) + 4 * 7.0) / 20)
-            self.assertAlmostEqual(log["focus/reward/mean"], sum(rewards) / 16)
-            self.assertAlmostEqual(log["focus/reward/mean_with_dropped"], log["reward/avg_raw_reward"])
-            self.assertEqual(log["focus/dropped/zero_spread"], 1)
+    def test_the_limit_of_steps_ends_the_open_groups(self):
+        before = set(threading.enumerate())
+        trainer = self.prepare(TASKS * 9, "trainer.max_training_steps=1", server=self.serve("--per-token=20ms"))
+        self.assertEqual(len(self.train(trainer)), 1)
+        self.assertEqual([one for one in set(threading.enumerate()) - before if "_play" in one.name], [])
+        self.assertEqual(trainer.generator._player._running, {})
 
-        def test_a_failed_group_gets_the_arrays_of_its_batch(self):
-            trainer = self.prepare(
-                [BROKEN, *TASKS[:3]],
-                "generator.inference_engine.enable_return_routed_experts=true",
-                "generator.inference_engine.enable_return_sample_support_set=true",
-                "trainer.algorithm.enable_sample_support_replay=true",
-                "trainer.algorithm.enable_score_centering=false",
-                "generator.sampling_params.top_k=3",
-                server=self.enterContext(routed.server(*routed.VLLM, "--reply=chain:3", f"--model={MODEL}")),
-            )
+    def test_after_a_failed_update_the_job_stays_paused(self):
+        trainer = self.prepare(TASKS * 3)
+        self.send.side_effect = [None, OSError("a server is gone")]
+        resume = self.enterContext(mock.patch.object(Job, "resume", autospec=True, side_effect=Job.resume))
+        with self.assertRaisesRegex(OSError, "a server is gone"):
             self.train(trainer)
-            (data,) = self.batches
-            experts, is_trained = data["rollout_expert_indices"], data["loss_mask"].any(1).tolist()
-            self.assertCountEqual(is_trained, [False] + [True] * 12)
-            self.assertEqual(len(data["rollout_sample_support"]), 13)
-            for i in itertools.compress(range(13), is_trained):
-                ids = data["sequences"][i][data["attention_mask"][i].bool()]
-                routed.assert_experts(ids, experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]])
+        self.assertEqual([call.args[1] for call in resume.call_args_list], [0])
 
-        def test_the_limit_of_steps_ends_the_open_groups(self):
-            before = set(threading.enumerate())
-            trainer = self.prepare(TASKS * 9, "trainer.max_training_steps=1", server=self.serve("--per-token=20ms"))
-            self.assertEqual(len(self.train(trainer)), 1)
-            self.assertEqual([one for one in set(threading.enumerate()) - before if "_play" in one.name], [])
-            self.assertEqual(trainer.generator._player._running, {})
+    def test_a_task_waits_for_the_end_of_an_update(self):
+        trainer = self.prepare(TASKS)
+        groups = trainer.generator.groups
+        self.addCleanup(groups.stream.close)
 
-        def test_after_a_failed_update_the_job_stays_paused(self):
-            trainer = self.prepare(TASKS * 3)
-            self.send.side_effect = [None, OSError("a server is gone")]
-            resume = self.enterContext(mock.patch.object(Job, "resume", autospec=True, side_effect=Job.resume))
-            with self.assertRaisesRegex(OSError, "a server is gone"):
-                self.train(trainer)
-            self.assertEqual([call.args[1] for call in resume.call_args_list], [0])
+        async def play_during_an_update():
+            async with groups.moving_to(0):
+                pass
+            async with groups.moving_to(1):
+                playing = asyncio.create_task(groups.play(TASKS[0]))
+                with mock.patch.object(groups.stream, "submit", side_effect=AssertionError):
+                    await asyncio.sleep(0)
+            return await playing
 
-        def test_a_task_waits_for_the_end_of_an_update(self):
-            trainer = self.prepare(TASKS)
-            groups = trainer.generator.groups
-            self.addCleanup(groups.stream.close)
+        self.assertEqual(asyncio.run(play_during_an_update()).versions, (1, 1))
 
-            async def play_during_an_update():
-                async with groups.moving_to(0):
-                    pass
-                async with groups.moving_to(1):
-                    playing = asyncio.create_task(groups.play(TASKS[0]))
-                    with mock.patch.object(groups.stream, "submit", side_effect=AssertionError):
-                        await asyncio.sleep(0)
-                return await playing
-
-            self.assertEqual(asyncio.run(play_during_an_update()).versions, (1, 1))
-
-        def test_a_column_may_be_empty_in_the_first_task(self):
-            (self.dir / "reward.py").write_text("def score(response, bonus): return bonus or 0")
-            (log,) = self.train(self.prepare([task | {"bonus": i or None} for i, task in enumerate(TASKS)]))
-            self.assertEqual(log["reward/avg_raw_reward"], 1.5)
+    def test_a_column_may_be_empty_in_the_first_task(self):
+        (self.dir / "reward.py").write_text("def score(response, bonus): return bonus or 0")
+        (log,) = self.train(self.prepare([task | {"bonus": i or None} for i, task in enumerate(TASKS)]))
+        self.assertEqual(log["reward/avg_raw_reward"], 1.5)

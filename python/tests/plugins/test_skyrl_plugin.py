@@ -61,7 +61,7 @@ PROMPTS = [
     {"prompt": task["prompt"], "env_class": None, "env_extras": {"data_source": task["data_source"]}, "uid": str(i)}
     for i, task in enumerate([TASKS[0], BROKEN, *TASKS[1:3]])
 ]
-SCALED = "trainer.algorithm.grpo_norm_by_std=true"  # the default until SkyRL 0.3
+SCALED = "trainer.algorithm.grpo_norm_by_std=true"
 
 
 def names(kind, prefix=""):
@@ -182,44 +182,30 @@ class SkyRLPluginTest(SkyRLTrainerTest):
             self.generate(trainer, PROMPTS[:1])
 
     def test_it_replays_experts_and_masks(self):
-        # Since 0.5.
-        masks = "generator.inference_engine.enable_return_sample_support_set" in names(plugin.SkyRLTrainConfig)
         settings = [
             "generator.inference_engine.enable_return_routed_experts=true",
             "generator.sampling_params.top_k=3",
             f"generator.inference_engine.served_model_name={MODEL}",
+            "generator.inference_engine.enable_return_sample_support_set=true",
+            "trainer.algorithm.enable_sample_support_replay=true",
+            "trainer.algorithm.off_policy_correction.tis_ratio_type=sequence",
+            SCALED,  # the converter below passes on only rewards
         ]
-        if masks:
-            settings += [
-                "generator.inference_engine.enable_return_sample_support_set=true",
-                "trainer.algorithm.enable_sample_support_replay=true",
-            ]
-            settings += ["trainer.algorithm.off_policy_correction.tis_ratio_type=sequence"]
         trainer = self.trainer(
             *settings,
             set=FOLDS,
             server=self.enterContext(routed.server(*routed.VLLM, "--reply=chain:3", f"--model={MODEL}")),
         )
-        asyncio.run(
-            getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)(
-                [PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer
-            )
-        )
+        asyncio.run(evaluate.evaluate([PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer))
         data = self.step(trainer)
         self.assertFalse(any(row["arrays"] for row in self.rows("eval-1")))
-        self.assertEqual(
-            trainer.cfg.generator.inference_engine.engine_init_kwargs.get("return_sampling_mask", False), masks
-        )
+        self.assertIs(trainer.cfg.generator.inference_engine.engine_init_kwargs["return_sampling_mask"], True)
         experts = data["rollout_expert_indices"]
         for i, (ids, whole, response, trained) in enumerate(
             zip(data["sequences"], data["attention_mask"].bool(), data["response_mask"].bool(), data["loss_mask"])
         ):
             if trained.any():
-                routed.assert_experts(
-                    ids[whole],
-                    experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]] if masks else experts[i][whole],
-                )
-            if trained.any() and masks:
+                routed.assert_experts(ids[whole], experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]])
                 support = data["rollout_sample_support"]
                 sets = support.columns[0].split(support.row_lengths.tolist())[
                     support.cu_seqlens[i] : support.cu_seqlens[i + 1]
@@ -230,11 +216,10 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         validate_generator_output(len(rows), out)
         for i, row in enumerate(rows):
             routed.assert_experts(row["token_ids"], out["rollout_expert_indices"][i])
-            if masks:
-                support = out["rollout_sample_support"][i]
-                routed.assert_sets(
-                    row["token_ids"], out["loss_masks"][i], numpy.split(support.token_ids, support.offsets[1:-1])
-                )
+            support = out["rollout_sample_support"][i]
+            routed.assert_sets(
+                row["token_ids"], out["loss_masks"][i], numpy.split(support.token_ids, support.offsets[1:-1])
+            )
 
     def test_agents_with_their_own_scores(self):
         server = f"http://{self.serve()}"
@@ -264,11 +249,7 @@ class SkyRLPluginTest(SkyRLTrainerTest):
 
     def test_groups_and_evaluation(self):
         trainer = self.trainer()
-        metrics = asyncio.run(
-            getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)(
-                [PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer
-            )
-        )
+        metrics = asyncio.run(evaluate.evaluate([PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer))
         self.step(trainer)
         self.assert_played(self.rows(), {2}, 0.9, rollouts=20)
         self.assert_played(self.rows("eval-1"), {2}, 0, rollouts=4)

@@ -1,4 +1,4 @@
-"""The published recipes for SkyRL, in the config classes of SkyRL 0.5."""
+"""The published recipes for SkyRL, in its own config classes."""
 
 import json
 import unittest

@@ -82,9 +82,9 @@ class TRLPicturesTest(sighted.SightedTest):
         # A rank without rows must run the vision tower too.
         [sample] = scored([seen[0][0]])[0]
         [real], [empty] = trainer._deal([sample], 2, 6)
-        self.assertEqual((empty["num_images"], empty["tool_mask"].sum()), ([1], 0))
+        self.assertEqual((list(map(len, empty["images"])), empty["tool_mask"].sum()), ([1], 0))
         self.assertEqual(trainer.compute_loss(trainer.model, [empty]), 0)
-        self.assertEqual(real["num_images"], [len(sample.pictures)])
+        self.assertEqual(list(map(len, real["images"])), [len(sample.pictures)])
 
     def test_the_pictures_of_a_script(self):
         def shown(prompts, images, **_):

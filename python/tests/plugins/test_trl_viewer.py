@@ -171,9 +171,8 @@ class ViewerTest(PluginTest):
             self.assertEqual([line["trainer_step"] for line in lines], [0, 1])
         self.assert_rewards(
             {line["trainer_step"]: line["mean_reward"] for line in self.lines("train-2") if line["set"] == "eval_one"},
-            # TRL 1.20 leaves the name of the dataset out of its own metrics.
             {
-                entry["step"]: entry.get("eval_one_reward", entry.get("eval_reward"))
+                entry["step"]: entry["eval_one_reward"]
                 for entry in trainer.state.log_history
                 if "eval_one_runtime" in entry
             },

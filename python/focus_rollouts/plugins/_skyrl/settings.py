@@ -1,4 +1,4 @@
-"""The settings of SkyRL 0.3.0 to 0.5.0, and what they mean for the job."""
+"""The settings of SkyRL, and what they mean for the job."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 
 from skyrl.train.config import SamplingParams, SkyRLTrainConfig
 
-from .. import _releases
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
 from .._settings import (
@@ -141,8 +140,7 @@ def sampling(size: int, given: SamplingParams) -> Sampling:
 
 
 def wants_masks(cfg: SkyRLTrainConfig) -> bool:
-    # SkyRL has this setting from 0.5 on.
-    return bool(getattr(cfg.generator.inference_engine, "enable_return_sample_support_set", False))
+    return bool(cfg.generator.inference_engine.enable_return_sample_support_set)
 
 
 def split_batch_problems(cfg: SkyRLTrainConfig) -> dict[str, object]:
@@ -203,10 +201,6 @@ def _asynchronous_problems(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, ob
     own = cfg.trainer.fully_async
     if not own.enabled:
         return {}
-    if not _releases.is_at_least(_releases.SKYRL[0], (0, 5)):
-        return {
-            f'trainer.fully_async.enabled needs SkyRL 0.5, and this is {_releases.named(_releases.SKYRL)}: remove it, or run pip install "skyrl>=0.5,<0.6"': True
-        }
     keeps_cache = cfg.generator.inference_engine.enable_prefix_caching and not own.clear_kv_cache_on_weight_sync
     return job_problems(file) | {
         "new weights would read the prefix cache of older ones: remove policy.cache_salt from the job, "
@@ -230,7 +224,6 @@ def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
     by_token = f"remove {_CORRECTION}.sequence_mask_metric, and set its tis_ratio_type to token"
     unscaled = {} if algorithm.grpo_norm_by_std else file.follow_unscaled("trainer.algorithm.grpo_norm_by_std=false")
     how, held_out = sampling(1, own.sampling_params), own.eval_sampling_params
-    replays = getattr(algorithm, "enable_sample_support_replay", False)
     masks = "set trainer.algorithm.enable_sample_support_replay and generator.inference_engine.enable_return_sample_support_set"
     arrays = file.follow_arrays(
         how, wants_masks(cfg), own.inference_engine.enable_return_routed_experts, f"{masks}, or remove it from `arrays`"
@@ -259,6 +252,6 @@ def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
             f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
             f"with top_p, top_k or min_p, the ratio of a whole sequence is close to 0: {masks}, or {by_token}": by_row
             and how.truncates
-            and not replays,
+            and not algorithm.enable_sample_support_replay,
         }
     )

@@ -113,7 +113,7 @@ class Internals:
 
         part: the inputs of the loss, with images and sampling masks.
         """
-        given = {name: part[name] for name in part.keys() & forward_parameters()}
+        given = {name: part[name] for name in ("images", "sampling_mask") if name in part}
         return self.trainer._get_per_token_logps_and_entropies(model, ids, mask, width, **given)[0]
 
     def save_without_upload(self, folder: str) -> None:
@@ -137,8 +137,11 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         _require(self.model.config, [_attention.SETTING])
         if self.use_vllm and self.vllm_mode == "colocate":
             _require(self.vllm_generation, ["_llm_weights_sleeping"])
-        if self._is_vlm and not forward_parameters() & {"images", "pixel_values"}:
-            raise _refused("the loss takes neither images nor pixel_values")
+        if (
+            self._is_vlm
+            and "images" not in inspect.signature(GRPOTrainer._get_per_token_logps_and_entropies).parameters
+        ):
+            raise _refused("the loss takes no images")
 
     def _prepare_inputs(self, inputs: list[dict[str, object]]) -> Any:
         return self._parts_of_step(inputs)
@@ -221,14 +224,6 @@ def wake(generation: VLLMGeneration) -> None:
 def sleep(generation: VLLMGeneration) -> None:
     generation._llm_weights_sleeping = True
     generation.llm.sleep(level=2)
-
-
-def forward_parameters() -> set[str]:
-    """Returns the names of the parameters of TRL's forward pass.
-
-    TRL 1.20 takes images as tensors, and 1.21 takes them as `images`.
-    """
-    return set(inspect.signature(GRPOTrainer._get_per_token_logps_and_entropies).parameters)
 
 
 def _require(owner: object, names: Iterable[str]) -> None:

@@ -24,7 +24,6 @@ from .dealing import BLANK, DealingTrainer, Pass
 from .internals import (
     Internals,
     disable_gradient_checkpointing,
-    forward_parameters,
     pad,
     use_adapter,
 )
@@ -244,29 +243,11 @@ class RowsTrainer(DealingTrainer):
         return part
 
     def _pictures(self, rows: Sequence[Sample]) -> Tensors:
-        """Returns the arguments for images that TRL's loss hands to the model.
-
-        It returns none if the sequences have no images.
-        """
-        # `_pixels.tensors` also checks that the processor agrees with the token ids of the images.
-        made = _pixels.tensors(self.processing_class, [s.shown for s in rows])
-        if not made:
+        """Returns the images for TRL's loss, which makes their tensors. It returns none if the sequences have none."""
+        # `_pixels.tensors` checks that the processor agrees with the token ids of the images.
+        if not _pixels.tensors(self.processing_class, [s.shown for s in rows]):
             return {}
-        listed = {
-            "images": [_pictures.decoded(s.pictures) for s in rows],
-            "num_images": [len(s.pictures) for s in rows],
-        }
-        if "images" in forward_parameters():  # From 1.21 on, TRL makes the tensors of the images itself.
-            return listed
-        for name in made.keys() & _pixels.FOR_EACH_TOKEN:  # a response has pictures too, if tools return them
-            prompts = pad(
-                [types[: len(s.prompt)] for types, s in zip(made[name], rows)], 0, "left", self.pad_to_multiple_of
-            )
-            responses = pad(
-                [types[len(s.prompt) :] for types, s in zip(made[name], rows)], 0, "right", self.pad_to_multiple_of
-            )
-            made[name] = torch.cat([prompts, responses], dim=1)
-        return {name: tensor.to(self.accelerator.device) for name, tensor in made.items()} | listed
+        return {"images": [_pictures.decoded(s.pictures) for s in rows]}
 
     def _logprobs(self, model: torch.nn.Module, part: Tensors) -> torch.Tensor:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))

@@ -12,7 +12,7 @@ def served_adapter(trainer: GRPOTrainer) -> str | None:
     """Returns the name under which TRL has last loaded its adapter, or None if it sends whole weights."""
     if not trainer.use_vllm:
         return None
-    name = getattr(trainer.vllm_generation, "lora_name", None)  # trl 1.20 always merges
+    name = trainer.vllm_generation.lora_name
     return name if isinstance(name, str) else None
 
 

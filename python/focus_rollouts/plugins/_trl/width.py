@@ -18,8 +18,6 @@ from typing import Any
 
 import torch
 
-from ..._models._pixels import FOR_EACH_TOKEN
-
 # The logprobs and entropies of the responses, and the load-balancing loss.
 Scores = tuple[torch.Tensor, torch.Tensor | None, torch.Tensor | None]
 
@@ -54,9 +52,6 @@ def narrowed(wide: Forward, multiple: int) -> Scores:
     leads = moves.max() - moves
     ids = _windows(wide.ids, moves, width)
     options = dict(wide.options)
-    for name in FOR_EACH_TOKEN:
-        if options.get(name) is not None:
-            options[name] = _windows(options[name], moves, width)
     if options.get("sampling_mask") is not None:
         options["sampling_mask"] = _moved_sets(options["sampling_mask"], leads, ids[:, -scored:])
     narrow = Forward(wide.function, ids, _windows(wide.attended, moves, width), scored, options)
