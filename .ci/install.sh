@@ -6,7 +6,7 @@ node_version=26.10.0
 python_version=3.14.8 # that of .python-version: Ray, vLLM and LiteLLM's dependencies have no build for 3.15
 newest_python=3.15.1
 trainers_python=3.12.12 # verl allows no later one, and SkyRL no earlier one
-oldest_python=3.11.17 # the least that the package requires
+oldest_python=$trainers_python # the least that the package requires
 
 # pinned_python puts the Python of conda-forge first in the PATH. No check can then depend on a package that only
 # this machine has. It also starts and imports faster than a Python without optimizations, which pyenv builds.

@@ -6,7 +6,7 @@ import "embed"
 // Modules has the modules of focus_rollouts that the program gives to its Python workers. So a user's method can
 // import them without the package, and always gets the version that the program speaks.
 //
-// They need only the standard library of Python 3.9. A worker never runs __init__.py: it reads there which of
+// They need only the standard library. A worker never runs __init__.py: it reads there which of
 // their names the package has at its top level.
 //
 //go:embed focus_rollouts/__init__.py focus_rollouts/_absent_env.py focus_rollouts/_episodes.py

@@ -144,10 +144,7 @@ class Page:
             member = module[name]
             public = module.exports or not (name.startswith("_") or member.is_alias)
             target = member.final_target if public and member.is_alias else member
-            is_type_variable = isinstance(target, griffe.Attribute) and str(target.value).startswith(
-                ("TypeVar(", "ParamSpec(")
-            )
-            if public and not target.is_module and not is_type_variable and target.path not in self.written:
+            if public and not target.is_module and target.path not in self.written:
                 self.add(target, prefix + name)
 
 

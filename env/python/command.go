@@ -45,8 +45,9 @@ var workerSource = sync.OnceValue(func() []byte {
 // Tests start thousands of workers. With FOCUS_TEST_BYTECODE, these share their compiled source in that folder.
 // It is read before any code of the user runs, because the worker watches which files that code opens.
 const boot = `import os, sys
-if sys.version_info < (3, 9):
-    sys.exit("focus needs Python 3.9 or newer, and this is Python %%d.%%d" %% sys.version_info[:2])
+if sys.version_info < (3, 12):
+    sys.exit("focus needs Python 3.12 or later, and %%s is Python %%d.%%d. Set python.interpreter to a newer one"
+        %% ((sys.executable,) + sys.version_info[:2]))
 if sys.path[0] == "":
     del sys.path[0]
 sys.path.insert(0, "<focus worker>")

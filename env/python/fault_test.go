@@ -265,10 +265,10 @@ func TestSlowImportIsReported(t *testing.T) {
 func TestInterpreter(t *testing.T) {
 	t.Parallel()
 	old := filepath.Join(t.TempDir(), "python2")
-	slowtest.WriteExecutable(t, old, "#!/bin/sh\necho 'focus needs Python 3.9' >&2; exit 1\n")
+	slowtest.WriteExecutable(t, old, "#!/bin/sh\necho 'focus needs Python 3.12' >&2; exit 1\n")
 	for _, tc := range []struct{ name, program, want string }{
 		{"missing", "no-such-python", `the interpreter cannot be started: exec: "no-such-python"`},
-		{"too old", old, "focus needs Python 3.9"},
+		{"too old", old, "focus needs Python 3.12"},
 		{"no Python", "/bin/true", "the Python worker ended"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -5,12 +5,10 @@ import os
 import pathlib
 from collections.abc import Callable, Mapping
 from concurrent.futures import ProcessPoolExecutor
-from typing import Any, TypeVar
-
-Name = TypeVar("Name")
+from typing import Any
 
 
-def curves_of(
+def curves_of[Name](
     training: Callable[..., Any], runs: Mapping[Name, dict[str, Any]], out: pathlib.Path, processes: int
 ) -> dict[Name, Any]:
     """Returns `training(**run)` for each run. Each one that the file `out` lacks adds a line to it."""

@@ -13,7 +13,7 @@ import (
 )
 
 func TestAProjectThatIsItsOwnVirtualEnvironmentStaysHidden(t *testing.T) {
-	slowtest.NeedPython(t)
+	slowtest.NeedAnyPython(t)
 	project, err := filepath.EvalSymlinks(t.TempDir())
 	require.NoError(t, err)
 	out, err := exec.Command("python3", "-m", "venv", "--without-pip", project).CombinedOutput()

@@ -9,7 +9,7 @@ import struct
 import types
 import typing
 from collections.abc import Callable, Mapping
-from typing import Any, Literal, NoReturn, TypeVar
+from typing import Any, Literal, NoReturn
 
 from ._hints import UNIONS, UNREAD, hints_of, signature_of
 from .scoring import Episode, Rollout, Segment, TreeNode, Turn, _object_in, _text_of, _turn_of
@@ -18,10 +18,9 @@ Json = dict[str, Any]
 # Returns the number of tokens, the logprobs and the node of a segment of an outline.
 Sampled = Callable[[Json], tuple[int, list[float], TreeNode]]
 _GROUPS = (list, tuple, collections.abc.Sequence, collections.abc.Collection, collections.abc.Iterable)
-Built = TypeVar("Built", bound=Episode)
 
 
-def from_outline(
+def from_outline[Built: Episode](
     kind: type[Built],
     outline: Mapping[str, Any],
     messages: list[Json],

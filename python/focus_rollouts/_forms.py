@@ -3,12 +3,12 @@
 import abc
 import os
 from collections.abc import Callable, Hashable, Iterator, Mapping, MappingView, Sequence
-from typing import Any, Protocol, TypeAlias, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 from .context import ContextManager
 
-Text: TypeAlias = str | os.PathLike[str]
-Code: TypeAlias = Callable[..., object]
+type Text = str | os.PathLike[str]
+type Code = Callable[..., object]
 
 
 @runtime_checkable
@@ -21,7 +21,7 @@ class ToolObject(Protocol):
     def run(self) -> Code: ...
 
 
-Tools: TypeAlias = Sequence[Code | ToolObject]
+type Tools = Sequence[Code | ToolObject]
 
 
 class Indexed(Protocol):
@@ -78,6 +78,6 @@ class ServedPolicy(abc.ABC):
         """Returns the keys of the section."""
 
 
-Rows: TypeAlias = Sequence[object] | Indexed | Counted | Frame | MappingView
+type Rows = Sequence[object] | Indexed | Counted | Frame | MappingView
 # An object that only has context tools needs no base class and no fixed method. Hashable takes it, but no dict or list.
-Manager: TypeAlias = Code | ContextManager | Compacts | Hashable
+type Manager = Code | ContextManager | Compacts | Hashable

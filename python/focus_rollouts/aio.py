@@ -7,16 +7,13 @@ import contextlib
 import contextvars
 from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, ParamSpec, Self, TypeVar
+from typing import Any, Self
 
 from ._protocol._wire import Hangup, JobError, hangup
 from ._running import _caller, _program
 from ._running._across import ObjectTask
 from .batch import Batch
 from .job import Job, _pausing
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class AsyncJob:
@@ -82,7 +79,7 @@ class AsyncJob:
             _pausing.reset(before)
             await asyncio.shield(self._awaited(self.job.resume)(version, failed=failed))
 
-    def _awaited(self, call: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+    def _awaited[**P, T](self, call: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
         async def run(*args: P.args, **kwargs: P.kwargs) -> T:
             context, line = contextvars.copy_context(), Hangup()
             context.run(hangup.set, line)
@@ -97,10 +94,10 @@ class AsyncJob:
 
         return run
 
-    async def _wait(self, start: Callable[[], Future[T]]) -> T:
+    async def _wait[T](self, start: Callable[[], Future[T]]) -> T:
         return await _caller.wait_in_loop(start, self.job._link)
 
-    async def _wait_across_updates(self, start: Callable[[], Future[T]]) -> T:
+    async def _wait_across_updates[T](self, start: Callable[[], Future[T]]) -> T:
         # The call would wait for the end of the pause, which this task would then never reach.
         if asyncio.current_task() is self._pausing_task:
             raise JobError("nothing is generated inside `paused`: ask after it, or in another task")

@@ -14,7 +14,7 @@ from ._reading._stored import episodes_of
 from ._reading._summary import counted
 from ._rows._pictures import File, with_files
 from ._views import array_entries, viewed_rows
-from .named import decoded
+from .named import _decoded
 from .row import Row
 from .run import _rows_of
 from .scoring import Episode
@@ -147,4 +147,4 @@ class Batch(Sequence[list[Row]]):
 
 
 def _array(entries: pa.StructArray, name: str) -> Any:
-    return next((decoded(entry) for entry in array_entries(entries) if entry["name"] == name), None)
+    return next((_decoded(entry) for entry in array_entries(entries) if entry["name"] == name), None)

@@ -17,7 +17,7 @@ class CreditWarning(UserWarning):
     """The trainer gets another gradient than the job asked for, unless it has the same setting itself."""
 
 
-def method(metadata: Mapping[bytes, bytes]) -> Method:
+def _method(metadata: Mapping[bytes, bytes]) -> Method:
     """Returns the search strategy and the advantage estimator of a run, from the `metadata` of one of its Arrow files."""
     search = json.loads(metadata.get(b"focus.strategy_params") or "{}") or {}
     credit = json.loads(metadata.get(b"focus.estimator_params") or "{}") or {}
@@ -48,7 +48,7 @@ def _refuse_unless_named(row: Row, code: str, text: str, *, stacklevel: int) -> 
     warn(code, text, CreditWarning, stacklevel=stacklevel + 1, action=action)
 
 
-def optimised_reward(row: Row) -> float:
+def _optimised_reward(row: Row) -> float:
     """Returns the number by which focus compares the rollout of `row` with others: the reward, less the penalties of context compaction."""
     reward = _less_penalties(row) if row["row"] == 0 and row["is_last_row"] else row["return"]
     if reward is None:
@@ -71,7 +71,7 @@ def _less_penalties(row: Row) -> float | None:
     return stored + (reward - earned)
 
 
-def checked_reward(row: Row) -> float:
+def _checked_reward(row: Row) -> float:
     """Returns the reward of `row` for a trainer that computes advantages itself. It refuses trees, and advantages that the job has asked for and that the rewards do not carry."""
     reward = _comparable_reward(row)
     if lost := _lost(row):
@@ -92,7 +92,7 @@ def _comparable_reward(row: Row) -> float:
         raise ValueError(
             "the run has an advantage estimator in Python, and this trainer gets only rewards: use the plug-in for TRL, verl or SkyRL (`focus help training`), or prime-rl or Tinker"
         )
-    reward = optimised_reward(row)
+    reward = _optimised_reward(row)
     if _branched(row) or row["anchor_logprobs"]:
         raise ValueError(
             f"rollout {row['rollout_id']} is from a tree or a proposal, and this trainer would compute a wrong gradient: "
@@ -105,7 +105,7 @@ def _comparable_reward(row: Row) -> float:
     return reward
 
 
-def lone_survivor(row: Row) -> bool:
+def _lone_survivor(row: Row) -> bool:
     """Says whether the row has the advantage 0 because all other rollouts of its group were lost."""
     if "method" in row and row["method"]["estimator"] == "critic":
         return False  # The critic is its baseline.

@@ -8,11 +8,11 @@ from collections.abc import Sequence
 
 from ._protocol._large import stored_info
 from ._rows._agents import refuse_agent_scores
-from .credit import optimised_reward
+from .credit import _optimised_reward
 from .row import Row
 
 
-def rollouts(group: Sequence[Row]) -> list[list[Row]]:
+def _rollouts(group: Sequence[Row]) -> list[list[Row]]:
     """Returns the training sequences of each rollout of one group, in their order.
 
     Replies that an agent program did not use, and those of an untrained model name, are left out. The other sequences are
@@ -34,7 +34,7 @@ def _renumbered(rows: list[Row]) -> list[Row]:
     return [{**row, "row": i, "is_last_row": int(i == len(rows) - 1)} for i, row in enumerate(rows)]
 
 
-def usable(rollout: Sequence[Row]) -> bool:
+def _usable(rollout: Sequence[Row]) -> bool:
     """Says whether a rollout belongs into the baseline of its group: it has a reward, and focus did not leave it out."""
     for row in rollout[:1]:
         refuse_agent_scores(row)
@@ -43,8 +43,8 @@ def usable(rollout: Sequence[Row]) -> bool:
 
 def complete(group: Sequence[Row], size: int) -> bool:
     """Says whether `group` has `size` rollouts, and none of them failed or was left out."""
-    found = rollouts(group)
-    return len(found) == size and all(map(usable, found))
+    found = _rollouts(group)
+    return len(found) == size and all(map(_usable, found))
 
 
 def filled(group: Sequence[Row], size: int) -> list[Row]:
@@ -55,20 +55,20 @@ def filled(group: Sequence[Row], size: int) -> list[Row]:
     group: The training sequences of one group.
     size: The group size that the trainer expects.
     """
-    found = rollouts(group)
+    found = _rollouts(group)
     if len(found) > size:
         limit = ", and search.until_spread to no more" if group[0]["outcome_adaptive"] else ""
         raise ValueError(
             f"group {group[0]['group_id']} has {len(found)} rollouts, more than {size}: set search.size to the trainer's group size{limit}"
         )
-    mean = statistics.mean([optimised_reward(rows[-1]) for rows in found if usable(rows)] or [0.0])
+    mean = statistics.mean([_optimised_reward(rows[-1]) for rows in found if _usable(rows)] or [0.0])
     # Trainers cannot take an empty response, which a failed rollout may have.
     model = next((row for row in group if any(row["sampled_mask"])), group[0])
     # They want a field for all rows or for none.
     model = next((row for row in group if row.get("teacher_logprobs")), model)
     out: list[Row] = []
     for place in range(size):
-        out += found[place] if place < len(found) and usable(found[place]) else [_filler(model, place, mean)]
+        out += found[place] if place < len(found) and _usable(found[place]) else [_filler(model, place, mean)]
     return out
 
 

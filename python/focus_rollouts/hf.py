@@ -9,7 +9,7 @@ import torch
 from torch.utils.checkpoint import checkpoint
 
 from ._models import _attention, _head, _pixels
-from .named import joined
+from .named import _joined
 from .packing import Pack
 from .row import Row
 
@@ -176,7 +176,7 @@ def _targets(packs: list[Pack], device: torch.device) -> tuple[torch.Tensor, tor
     masks = [one.arrays.get("sampling_mask") for one in packs]
     if all(mask is None for mask in masks):
         return targets, None
-    return targets, torch.as_tensor(joined(masks, [len(one.targets) for one in packs]).padded(), device=device).long()
+    return targets, torch.as_tensor(_joined(masks, [len(one.targets) for one in packs]).padded(), device=device).long()
 
 
 def _picked(table: torch.Tensor, at: torch.Tensor, targets: torch.Tensor, sets: torch.Tensor | None) -> torch.Tensor:

@@ -50,21 +50,21 @@ def arrays(row: Row) -> dict[str, Any]:
 
     Where nothing was sampled, an entry has zeros or an empty set. Only `routed_experts` also covers the prompt and the observations. It lacks the last token.
     """
-    found = {entry["name"]: decoded(entry) for entry in row.get("arrays") or ()}
+    found = {entry["name"]: _decoded(entry) for entry in row.get("arrays") or ()}
     if row.get("teacher_logprobs") is not None:
         found["teacher_logprobs"] = np.array(row["teacher_logprobs"], np.float32)
     return found
 
 
-def replayed(row: Row) -> tuple[NDArray[Any] | None, Sets | None]:
+def _replayed(row: Row) -> tuple[NDArray[Any] | None, Sets | None]:
     """Returns the routed experts of a row, and the sampling mask of what follows its prompt. Each may be None."""
-    found = {entry["name"]: decoded(entry) for entry in row.get("arrays") or ()}
+    found = {entry["name"]: _decoded(entry) for entry in row.get("arrays") or ()}
     mask, n = found.get("sampling_mask"), row["prompt_len"]
     kept = None if mask is None else Sets(mask.ids[mask.offsets[n] :], mask.offsets[n:] - mask.offsets[n])
     return found.get("routed_experts"), kept
 
 
-def decoded(entry: Mapping[str, Any]) -> Any:
+def _decoded(entry: Mapping[str, Any]) -> Any:
     """Returns an entry of the column `arrays` without a copy of its data."""
     numbers = np.frombuffer(entry["data"], np.dtype(entry["dtype"]).newbyteorder("<"))
     return (
@@ -74,7 +74,7 @@ def decoded(entry: Mapping[str, Any]) -> Any:
     )
 
 
-def joined(parts: Sequence[Any], lengths: Sequence[int]) -> Any:
+def _joined(parts: Sequence[Any], lengths: Sequence[int]) -> Any:
     """Joins the arrays or `Sets` of several rows. Narrower arrays are padded with minus infinity, or with -1 if they hold integers.
 
     parts: An array, a `Sets` or None for each row. At least one is not None.

@@ -11,7 +11,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ._rows import _gae, _sampling
 from ._rows._pictures import moved
-from .named import Sets, arrays, joined
+from .named import Sets, _joined, arrays
 from .row import Row, old_logprobs, trainable
 
 
@@ -240,7 +240,7 @@ def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:
             name in of_row and len(of_row[name]) < len(path.row["token_ids"]) for of_row, (path, _) in zip(found, part)
         )
         places = [np.arange(shared, len(path.ids)) if inputs else path.trained for path, shared in part]
-        out[name] = joined(
+        out[name] = _joined(
             [_taken(of_row.get(name), at) for of_row, at in zip(found, places)], [len(at) for at in places]
         )
     return out

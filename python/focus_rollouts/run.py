@@ -24,14 +24,14 @@ from ._reading import _commands, _errors, _seconds, _summary
 from ._reading._rollout_frame import frame_of
 from ._reading._stored import episodes_of, episodes_with_rows
 from ._rows._pictures import File, has_hash, is_hash, with_files
-from .credit import method
+from .credit import _method
 from .row import Row
 from .scoring import Episode
 
-FORMATS = (1, 2, 3, 4, 5, 6)
+_FORMATS = (1, 2, 3, 4, 5, 6)
 """The format versions that this package reads."""
 
-NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": (), "pictures": ()}
+_NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": (), "pictures": ()}
 """The columns that files of older formats do not have."""
 
 _NEW_TYPES = {"anchor_logprobs": pa.list_(pa.float32()), "teacher_logprobs": pa.list_(pa.float32()), "trained_rollouts": pa.int32(), "given_turns": pa.int32(), "tools": pa.string()}
@@ -86,8 +86,8 @@ class Run:
         except ValueError as err:
             raise RunError(f"{self.path}/manifest.json is damaged: {err}") from None
         found.setdefault("state", "complete" if found.get("finished") else "open")  # older manifests have no state
-        if found.get("format") not in FORMATS:
-            raise RunError(f"{self.path} has format {found.get('format')}, and this package reads {FORMATS[0]} to {FORMATS[-1]}: install the focus_rollouts of the focus that wrote the run")
+        if found.get("format") not in _FORMATS:
+            raise RunError(f"{self.path} has format {found.get('format')}, and this package reads {_FORMATS[0]} to {_FORMATS[-1]}: install the focus_rollouts of the focus that wrote the run")
         return found
 
     def batches(self, table: Table = "samples", columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
@@ -324,18 +324,13 @@ class Run:
         time.sleep(1)
 
 
-def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
-    """Yields the rows of a record batch of `samples`."""
-    return _rows_of(batch, _large.Tasks())
-
-
 def _rows_of(batch: pa.RecordBatch, tasks: _large.Tasks) -> Iterator[Row]:
     # One by one, because Python objects are larger than the batch.
     return _with_added_keys((batch.slice(i, 1).to_pylist()[0] for i in range(batch.num_rows)), batch.schema, tasks)
 
 
 def _with_added_keys(rows: Iterable[dict[str, Any]], schema: pa.Schema, tasks: _large.Tasks) -> Iterator[Row]:
-    added = {**NEW_COLUMNS, "method": method(schema.metadata or {})}
+    added = {**_NEW_COLUMNS, "method": _method(schema.metadata or {})}
     for row in rows:
         task = tasks.head(row["info"]).stored
         row["info"] = tasks.attached(row["info"])
@@ -343,8 +338,8 @@ def _with_added_keys(rows: Iterable[dict[str, Any]], schema: pa.Schema, tasks: _
 
 
 def _with_added_columns(samples: pa.Table) -> pa.Table:
-    """Adds the columns that `rows_of` adds, except the method, which is the same in all rows."""
-    for name, value in NEW_COLUMNS.items():
+    """Adds the columns that `_rows_of` adds, except the method, which is the same in all rows."""
+    for name, value in _NEW_COLUMNS.items():
         if name not in samples.column_names:
             samples = samples.append_column(name, pa.array([value] * len(samples), _NEW_TYPES.get(name)))
     tasks = [json.loads(info).get("task", {}) for info in samples["info"].to_pylist()]

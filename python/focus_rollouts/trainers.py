@@ -19,9 +19,9 @@ from ._protocol._large import stored_info
 from ._protocol._warnings import warn
 from ._rows import _gae, _pictures, _replay, _teacher
 from ._rows._pictures import refuse_pictures
-from .credit import _comparable_reward, _refuse_unless_named, checked_reward, lone_survivor
-from .groups import filled, rollouts, usable
-from .named import replayed
+from .credit import _comparable_reward, _refuse_unless_named, _checked_reward, _lone_survivor
+from .groups import filled, _rollouts, _usable
+from .named import _replayed
 from .row import Row, old_logprobs, weighted
 
 if TYPE_CHECKING:
@@ -42,8 +42,8 @@ def verl_session(group: Sequence[Row], session_id: int, version: int) -> list[di
     session_id: The position of the rollout in the group, from 0.
     version: The training step after which the weights were saved.
     """
-    found = rollouts(group)
-    if session_id >= len(found) or not usable(found[session_id]):
+    found = _rollouts(group)
+    if session_id >= len(found) or not _usable(found[session_id]):
         return []
     return [_verl(row, version) for row in found[session_id]]
 
@@ -58,7 +58,7 @@ def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
         refuse_pictures(row, "the `rollout_func` of TRL", "use the plug-in, `FocusTrainer`")
     rows = _with_fillers(rows)
     prompts, responses, masks, logprobs = _columns(rows)
-    rewards = [None if row["kind"] == "filler" else checked_reward(_only(row)) for row in rows]
+    rewards = [None if row["kind"] == "filler" else _checked_reward(_only(row)) for row in rows]
     _check_positions(rows)
     return {"prompt_ids": prompts, "completion_ids": responses, "logprobs": logprobs, "env_mask": masks, "reward": rewards}
 
@@ -75,7 +75,7 @@ def skyrl(rows: Sequence[Row], processor: Any = None) -> dict[str, Any]:
     number = {rollout: i for i, rollout in enumerate(dict.fromkeys(row["rollout_id"] for row in rows))}
     return {
         "prompt_token_ids": prompts, "response_ids": responses, "loss_masks": masks, "rollout_logprobs": logprobs,
-        "rewards": [checked_reward(row) for row in rows], "stop_reasons": ["length" if _cut(row) else "stop" for row in rows],
+        "rewards": [_checked_reward(row) for row in rows], "stop_reasons": ["length" if _cut(row) else "stop" for row in rows],
         "trajectory_ids": [TrajectoryID(row["group_id"], number[row["rollout_id"]]) for row in rows],
         "is_last_step": [row["is_last_row"] == 1 for row in rows], "rollout_metrics": {},
     } | _skyrl_arrays(rows) | _pixels.for_skyrl(processor, [_pixels.shown(row) for row in rows])
@@ -93,7 +93,7 @@ def slime(row: Row, processor: Any = None) -> dict[str, Any]:
         "reward": _comparable_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
         "metadata": {"focus_advantage": _advantage(row)},
-    } | _replay.for_slime(*_replayed(row)) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
+    } | _replay.for_slime(*_checked_replay(row)) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
 
 
 def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], list[float]]:
@@ -168,7 +168,7 @@ def nemo_rl(row: Row, idx: int) -> dict[str, Any]:
             log[-1] |= {"role": "assistant", "generation_logprobs": tensor(row["logprobs"][start:end])}
     return {
         "message_log": log, "length": row["prompt_len"], "extra_env_info": None, "loss_multiplier": float(any(row["loss_mask"])), "idx": idx,
-        "task_name": row["task_id"], "total_reward": checked_reward(_only(row)), "truncated": _cut(row),
+        "task_name": row["task_id"], "total_reward": _checked_reward(_only(row)), "truncated": _cut(row),
     }
 
 
@@ -185,7 +185,7 @@ def areal(row: Row, versions: Mapping[str, int]) -> dict[str, Any]:
     version = [versions[v] if v else -1 for start, end, v in spans for _ in range(start, end)]
     return {
         "input_ids": tensor([row["token_ids"]]), "attention_mask": tensor([[True] * len(version)]), "logprobs": tensor([row["logprobs"]]),
-        "loss_mask": tensor([row["loss_mask"]]), "versions": tensor([version]), "rewards": tensor([checked_reward(_only(row))]),
+        "loss_mask": tensor([row["loss_mask"]]), "versions": tensor([version]), "rewards": tensor([_checked_reward(_only(row))]),
     }
 
 
@@ -206,18 +206,18 @@ def _tinker(row: Row, factor: int) -> tinker_api.Datum:
 
 def _verl(row: Row, version: int) -> dict[str, Any]:
     prompt, response, mask, logprobs = _split(row)
-    experts, _ = replayed(row)
+    experts, _ = _replayed(row)
     teacher = _teacher.for_verl(row["token_ids"], named, _teacher.top_k(named)) if (named := _teacher.taught(row)) else {}
     return {
         "prompt_ids": prompt, "response_ids": response, "response_mask": mask, "response_logprobs": logprobs,
-        "reward_score": checked_reward(row), "num_turns": len(stored_info(row)["turns"]), "metrics": {},
+        "reward_score": _checked_reward(row), "num_turns": len(stored_info(row)["turns"]), "metrics": {},
         "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)} | teacher,
     } | ({} if experts is None else {"routed_experts": experts.copy()}) | _pictures.for_verl(row.get("pictures") or ())
 
 
 def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
     """Returns the arrays that the run has. SkyRL wants them for all rows or for none."""
-    experts, kept = zip(*map(_replayed, rows))
+    experts, kept = zip(*map(_checked_replay, rows))
     fields = {}
     for found in (experts, kept):
         if 0 < sum(one is None for one in found) < len(rows):
@@ -229,9 +229,9 @@ def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
     return fields
 
 
-def _replayed(row: Row) -> tuple[Any, Any]:
-    """Returns replayed(row), for a trainer that needs a set for each sampled token of a row with a sampling mask."""
-    experts, kept = replayed(row)
+def _checked_replay(row: Row) -> tuple[Any, Any]:
+    """Returns _replayed(row), for a trainer that needs a set for each sampled token of a row with a sampling mask."""
+    experts, kept = _replayed(row)
     if kept is not None and len(set(row["span_tag"])) > 1:
         sizes = kept.offsets[1:] - kept.offsets[:-1]
         if any(trained and not size for trained, size in zip(row["loss_mask"][row["prompt_len"] :], sizes)):
@@ -243,7 +243,7 @@ def _split(row: Row) -> tuple[list[int], list[int], list[int], list[float]]:
     """Returns the ids of the prompt, and the ids, the loss mask and the logprobs of what follows it."""
     n = row["prompt_len"]
     mask = row["loss_mask"][n:]
-    if lone_survivor(row):  # verl and SkyRL would take its reward as its advantage
+    if _lone_survivor(row):  # verl and SkyRL would take its reward as its advantage
         mask = [0] * len(mask)
     return row["token_ids"][:n], row["token_ids"][n:], mask, row["logprobs"][n:]
 
@@ -261,7 +261,7 @@ def _groups(rows: Sequence[Row]) -> list[list[Row]]:
 
 def _with_fillers(rows: Sequence[Row]) -> list[Row]:
     """Returns the rows with a filler in the place of each rollout that must not be trained on."""
-    return [row for group in _groups(rows) for row in (group if usable(group) else filled(group, len(rollouts(group))))]
+    return [row for group in _groups(rows) for row in (group if _usable(group) else filled(group, len(_rollouts(group))))]
 
 
 def _check_positions(rows: Sequence[Row]) -> None:

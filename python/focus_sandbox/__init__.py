@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import os
 import sys
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 from . import _owner
 from ._server import SandboxError, SandboxLost, call
@@ -84,13 +84,13 @@ class Sandbox:
     def write(self, path: str, content: str | bytes) -> None:
         """Writes `content` to the file at the absolute `path`, and makes the folders above it."""
         if self._postponed is not None:
-            self._postponed += ((absolute(path), content),)
+            self._postponed += ((_absolute(path), content),)
             return
-        self._call("write", content, Path=absolute(path))
+        self._call("write", content, Path=_absolute(path))
 
     def read(self, path: str) -> bytes:
         """Reads the file at the absolute `path`, which may have 32 MiB. It raises `FileNotFoundError` if there is no such file."""
-        return self._call("read", Path=absolute(path))[1]
+        return self._call("read", Path=_absolute(path))[1]
 
     def close(self) -> None:
         """Ends the processes and removes the files."""
@@ -111,14 +111,14 @@ class Sandbox:
         if getattr(self, "_id", None) is not None and self._pid == os.getpid():
             call.unclosed.append(self._id)
 
-    def __enter__(self) -> Sandbox:  # noqa: PYI034 (Python 3.9 has no Self)
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
 
-def absolute(path: str) -> str:
+def _absolute(path: str) -> str:
     if not os.fspath(path).startswith("/"):
         raise ValueError(f"{path} is no absolute path, such as /app/a.py")
     return os.fspath(path)

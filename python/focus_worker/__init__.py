@@ -1,7 +1,7 @@
 """Runs the rewards, environments, programs and methods of a user for focus.
 
 focus starts this package with the user's own interpreter. They exchange the lines that
-../wire.md describes. It needs nothing but the standard library of Python 3.9 or newer.
+../wire.md describes. It needs nothing but the standard library.
 
 The folders are the layers. A module imports only from its own folder and from the layers below it,
 and never in a circle, not even for a type. ../layers.toml holds that.

@@ -8,8 +8,8 @@ import warnings
 import numpy as np
 import runs
 from focus_rollouts import Job, JobError, Run, filled, gae, info, pack, play, trainable, trainers, weighted, whitened
-from focus_rollouts.credit import optimised_reward
-from focus_rollouts.groups import rollouts
+from focus_rollouts.credit import _optimised_reward
+from focus_rollouts.groups import _rollouts
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._samples import scored
 
@@ -204,7 +204,7 @@ class PenaltyTest(unittest.TestCase):
         for more, sequences in ({}, 2), ({"in_place": True}, 1):
             with self.subTest(more), warnings.catch_warnings(action="ignore"):
                 group = self.group(**more)
-                rows = rollouts(group)[0]
+                rows = _rollouts(group)[0]
                 self.assertEqual((len(rows), rows[-1]["reward"], rows[-1]["return"]), (sequences, 2, 1.8))
                 self.assertEqual({trainers.slime(row)["reward"] for row in rows}, {1.8})
                 self.assertEqual({one["reward_score"] for one in trainers.verl_session(group, 0, 0)}, {1.8})
@@ -214,6 +214,6 @@ class PenaltyTest(unittest.TestCase):
     def test_a_program_may_still_write_its_own_reward(self):
         for row in Run(runs.play("train/job")).rows():
             self.assertEqual(trainers.verl(row | {"reward": 0.25})["reward_score"], 0.25)
-        (punished,), _ = rollouts(self.group(in_place=True))
-        self.assertAlmostEqual(optimised_reward(punished | {"reward": 5.0}), 4.8)
-        self.assertEqual(optimised_reward({"row": 0, "is_last_row": 1, "reward": 5.0}), 5)
+        (punished,), _ = _rollouts(self.group(in_place=True))
+        self.assertAlmostEqual(_optimised_reward(punished | {"reward": 5.0}), 4.8)
+        self.assertEqual(_optimised_reward({"row": 0, "is_last_row": 1, "reward": 5.0}), 5)

@@ -14,6 +14,7 @@ import numpy as np
 import routed
 import runs
 from focus_rollouts import Job, Row, Run, arrays, old_logprobs, trainable, weighted
+from focus_rollouts._protocol._large import Tasks
 from focus_rollouts._rows import _sampling
 from focus_rollouts._settings._keys import Keys
 from focus_rollouts._views import viewed_rows
@@ -21,7 +22,7 @@ from focus_rollouts.plugins import _metrics
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._player import Player, received
 from focus_rollouts.plugins._samples import sample_of, scored
-from focus_rollouts.run import rows_of
+from focus_rollouts.run import _rows_of
 
 TEACHER = "credit=distill", f"teacher={{kind: tinylm, model: {runs.REPOSITORY / 'policy/tinylm/model'}, top_k: 2}}"
 
@@ -70,7 +71,7 @@ class ViewsTest(unittest.TestCase):
         for name, folder in folders.items():
             with self.subTest(name):
                 record = next(Run(folder).batches()).slice(1)  # a slice has the buffers of the whole
-                self.assert_same(viewed_rows(record), list(rows_of(record)))
+                self.assert_same(viewed_rows(record), list(_rows_of(record, Tasks())))
 
     def test_experts_and_sampling_masks(self) -> None:
         url = self.enterContext(routed.server(*routed.VLLM))

@@ -21,7 +21,7 @@ import (
 )
 
 func openReward(t *testing.T, c Config) reward.Reward {
-	slowtest.NeedPython(t)
+	slowtest.NeedAnyPython(t)
 	sandboxtest.Need(t)
 	r, err := newReward(t.Context(), c, python.Config{}, sandbox.Config{Dir: t.TempDir()}, sandboxtest.NewForCode)
 	require.NoError(t, err)
@@ -196,7 +196,7 @@ func TestWhatIsMissedLaterIsNeverZero(t *testing.T) {
 }
 
 func TestWhatCannotStartIsNeverZero(t *testing.T) {
-	slowtest.NeedPython(t)
+	slowtest.NeedAnyPython(t)
 	slowtest.Mark(t)
 	host := sandboxtest.Host(t)
 	found, err := findInterpreter(t.Context(), "python3")

@@ -38,7 +38,7 @@ const sleeps = `import time; print("ready", flush=True); time.sleep(1000)`
 
 func start(t *testing.T, code string, log *Log) (*Process, *bufio.Reader) {
 	t.Helper()
-	slowtest.NeedPython(t)
+	slowtest.NeedAnyPython(t)
 	p, err := Start(exec.Command("python3", "-S", "-c", code), log)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, p.Close(0)) })
@@ -112,7 +112,7 @@ func TestAProgramThatIsNotThere(t *testing.T) {
 // The child has the standard error of the process that is killed, so this only ends when
 // both are dead.
 func TestNoChildOutlivesItsParent(t *testing.T) {
-	slowtest.NeedPython(t)
+	slowtest.NeedAnyPython(t)
 	parent := exec.Command(os.Args[0])
 	parent.Env = append(os.Environ(), starter+"=1")
 	stderr, err := parent.StderrPipe()

@@ -37,7 +37,7 @@ if os.fork() == 0: time.sleep(1000)'`
 				t.Skip("only Linux has subreapers")
 			}
 			if strings.Contains(c.script, daemon) {
-				slowtest.NeedPython(t)
+				slowtest.NeedAnyPython(t)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()

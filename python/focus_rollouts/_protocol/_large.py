@@ -9,8 +9,8 @@ import pathlib
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Self
 
-Json = dict[str, Any]
-Resolver = Callable[[Json], Json]
+type Json = dict[str, Any]
+type Resolver = Callable[[Json], Json]
 """Returns the whole task for one that has references."""
 
 ONCE = 6

@@ -10,7 +10,7 @@ import pyarrow as pa
 
 from .._episodes import Json
 
-MessagesOf = Callable[[int], list[Json]]  # by the number of a row
+type MessagesOf = Callable[[int], list[Json]]  # by the number of a row
 
 
 class StoredRow(TypedDict):

@@ -10,7 +10,7 @@ from typing import Any
 
 from . import _seconds
 
-Counts = Mapping[str, Any]
+type Counts = Mapping[str, Any]
 
 
 def headline(manifest: Mapping[str, Any]) -> str:

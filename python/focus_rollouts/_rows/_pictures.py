@@ -14,7 +14,7 @@ from ..row import Row
 if TYPE_CHECKING:
     from PIL.Image import Image
 
-Entries = Sequence[dict[str, Any]]
+type Entries = Sequence[dict[str, Any]]
 """Entries of the column `pictures`."""
 
 

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from .._protocol._large import stored_info
 from ..row import Row
 
-Parameters = NDArray[np.void]
+type Parameters = NDArray[np.void]
 """For each token: `temperature`, `top_p`, and `cutoff`, the highest probability that top-k or min-p can drop."""
 
 _FIELDS = np.dtype([("temperature", "f8"), ("top_p", "f4"), ("cutoff", "f4")])

@@ -14,13 +14,11 @@ import resource
 import socket
 import threading
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from .._protocol._wire import hangup
 from . import _caller
 from ._polling import readable_among
-
-T = TypeVar("T")
 
 PLAY = "POST /v1/play/across-updates"
 PLAY_GROUP = "POST /v1/play/group"
@@ -111,7 +109,7 @@ class ObjectTask:
         """Says whether a new call of the running loop may use this task."""
         return not self._over.done() and self._task.get_loop() is asyncio.get_running_loop()
 
-    async def wait(self, start: Callable[[], concurrent.futures.Future[T]]) -> T:
+    async def wait[T](self, start: Callable[[], concurrent.futures.Future[T]]) -> T:
         """Starts a call in another thread, and returns its result."""
         call: asyncio.Future[T] | None = None
         try:

@@ -19,7 +19,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from .._guest._guests import HEADER_DIGITS, Connection
 from .._guest._shared_loop import SharedLoop, in_object, outside_of_loop
@@ -28,8 +28,7 @@ from .._protocol._wire import JobError
 from .._settings._keys import Keys
 from ._polling import PausedLoop, readable_among
 
-T = TypeVar("T")
-Chore = Callable[[float], bool | None]
+type Chore = Callable[[float], bool | None]
 
 _TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
 _GLANCE = 0.005  # the same, where the end of the wait wakes no poll
@@ -260,7 +259,7 @@ class _Server:
         main = threading.main_thread()
         return threading.current_thread() is main or main not in self._waiting
 
-    def serve(self, work: Callable[[], T]) -> T | None:
+    def serve[T](self, work: Callable[[], T]) -> T | None:
         """Calls work if this thread may run objects now."""
         if not self.has_priority() or self._serving.locked():
             return None
@@ -294,7 +293,7 @@ class _Server:
             if hasattr(worker, "end"):  # `program=` can name an older build
                 worker.end()
 
-    def _interruptibly(self, work: Callable[[], T]) -> T:
+    def _interruptibly[T](self, work: Callable[[], T]) -> T:
         try:
             self._handlers.let_through(self.interrupt)
             result = work()
@@ -442,7 +441,7 @@ def wait_until(done: Callable[[], bool]) -> None:
     _serve_until(done, [], _GLANCE)
 
 
-def wait_for(futures: Collection[concurrent.futures.Future[T]]) -> None:
+def wait_for[T](futures: Collection[concurrent.futures.Future[T]]) -> None:
     """Runs objects until other threads have done their work. Start those within `waiting`."""
     wait_until(lambda: all(future.done() for future in futures))
 
@@ -452,7 +451,7 @@ def waiting() -> contextlib.AbstractContextManager[None]:
     return _server.waiting()
 
 
-async def wait_in_loop(start: Callable[[], concurrent.futures.Future[T]], link: Link | None) -> T:
+async def wait_in_loop[T](start: Callable[[], concurrent.futures.Future[T]], link: Link | None) -> T:
     """Starts work in another thread and returns its result. Meanwhile objects run in turns with the other tasks of the running loop."""
     if not _server.links:
         return await asyncio.wrap_future(start())

@@ -7,16 +7,13 @@ import os
 import sysconfig
 from collections.abc import Callable, Mapping
 from types import TracebackType
-from typing import Any, ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
+from typing import Any
 
 _PACKAGES = os.path.dirname(os.path.dirname(os.path.dirname(__file__)))
 _OUR_FOLDERS = tuple(os.path.join(_PACKAGES, name, "") for name in ("focus_rollouts", "focus_worker"))
 
 
-def explained(advice: Callable[..., str]) -> Callable[[Callable[P, T]], Callable[P, T]]:
+def explained[**P, T](advice: Callable[..., str]) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Returns a decorator. advice gets the positional arguments of the call, and its keywords as one dict before them."""
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from .._protocol._wire import plain
 from ._values import Column
 
-Named = dict[str, Any]
+type Named = dict[str, Any]
 _STAND_IN = "<object "
 
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 else:  # The generated types would slow the import down, and `typing.get_type_hints` only needs some value.
     JobKeys = Any
 
-Settings = Mapping[str, object] | Sequence[str]
+type Settings = Mapping[str, object] | Sequence[str]
 
 # These match a key without its numbers: `mix.0.reward.1` is `mix.reward`.
 _CODE = re.compile(r"(mix\.)?(reward|env|player|context|search|value|credit(\.terms\.method)*)(?P<path>\.path)?")

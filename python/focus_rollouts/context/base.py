@@ -209,16 +209,6 @@ class CompactionResult(_Subscriptable):
     """Replies of `Compaction.ask` or of a built-in manager. focus stores each one, whether it is here or not."""
 
 
-@dataclass(frozen=True)
-class Applied:
-    """The result of `apply`, which only a manager in Go can have."""
-
-    rollout: Compaction
-    """The state of the rollout after the call."""
-    transition: Any = None
-    """What the call has answered to the model's action."""
-
-
 class BranchPoints:
     """Says where a search may continue."""
 

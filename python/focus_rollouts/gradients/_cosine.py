@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-Array = NDArray[np.floating[Any]]
+type Array = NDArray[np.floating[Any]]
 MIN_TASKS = 8
 
 

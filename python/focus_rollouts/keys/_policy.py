@@ -2,7 +2,7 @@
 
 import datetime
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, Required, TypeAlias, TypedDict
+from typing import Any, Literal, Required, TypedDict
 
 from .. import _forms
 
@@ -330,7 +330,7 @@ class PolicyVllm(TypedDict, total=False):
     limits the cost of long conversations."""
 
 
-Policy: TypeAlias = (
+type Policy = (
     PolicyLocal
     | PolicyOpenai
     | PolicyScripted

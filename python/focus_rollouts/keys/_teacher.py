@@ -2,7 +2,7 @@
 
 import datetime
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, Required, TypeAlias, TypedDict
+from typing import Any, Literal, Required, TypedDict
 
 from .. import _forms
 
@@ -332,7 +332,7 @@ class TeacherVllm(TeacherKeys, total=False):
     limits the cost of long conversations."""
 
 
-Teacher: TypeAlias = (
+type Teacher = (
     TeacherLocal
     | TeacherOpenai
     | TeacherSelf

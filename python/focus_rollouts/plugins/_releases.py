@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from .._protocol._warnings import warn
 
-Minor = tuple[int, int]
+type Minor = tuple[int, int]
 
 
 class Library(NamedTuple):

@@ -16,8 +16,8 @@ from .._rows import _sampling
 from .._rows._agents import agent_rewards, rollout_reward
 from .._rows._pictures import Entries, moved
 from .._rows._teacher import taught
-from ..groups import rollouts
-from ..named import Sets, replayed
+from ..groups import _rollouts
+from ..named import Sets, _replayed
 from ..row import Row, old_logprobs, trainable
 
 _TYPES = {
@@ -133,7 +133,7 @@ def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list
 
     Trainers want these arrays for all sequences or for none.
     """
-    experts, kept = next((replayed(row) for group in batch for row in group if row.get("arrays")), (None, None))
+    experts, kept = next((_replayed(row) for group in batch for row in group if row.get("arrays")), (None, None))
     if experts is not None:  # trainers refuse a token that names one expert twice
         experts = np.indices((1, *experts.shape[1:]), experts.dtype)[-1]
     if kept is not None:
@@ -166,7 +166,7 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
     found: list[list[Sample]] = []
     ends = [counted_reward(row) for row in group if row["is_last_row"] and row["kind"] != "value-probe"]
     known = [reward for reward in ends if reward is not None]
-    for rows in rollouts(group) if group else ():
+    for rows in _rollouts(group) if group else ():
         last = rows[-1]
         # The reward of the whole rollout is only for the trainer's log. The advantages come from the rewards of the
         # agents, if they have their own.
@@ -266,7 +266,7 @@ def sample_of(row: Row) -> Sample:
     advantages = np.asarray(row["advantages"])[n:] * weights.astype(np.float64)
     if row["anchor_logprobs"]:
         advantages *= np.exp(logprobs - np.asarray(row["logprobs"], np.float64)[n:])
-    experts, kept = replayed(row)
+    experts, kept = _replayed(row)
     return Sample(
         ids[:n],
         ids[n:],

@@ -19,7 +19,7 @@ from ._jobfile import JobFile
 HARMLESS = "FOCUS_HARMLESS"
 """The environment variable in which the user lists, with commas, unknown settings that are safe."""
 
-Defaults = Callable[[Sequence[str]], Mapping[str, object]]
+type Defaults = Callable[[Sequence[str]], Mapping[str, object]]
 """Asks the trainer for the defaults of these settings. The result lacks a setting whose default cannot be known."""
 
 PART_OF_A_ROLLOUT = "a training sequence of a tree or fold is only a part of a rollout"

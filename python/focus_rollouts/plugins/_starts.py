@@ -13,7 +13,7 @@ from ..job import Job
 
 # starts.jsonl keeps these parts of a job's state. Each part has its entries by task or by name.
 PARTS = ("starts", "successes", "credit_states", "shared")
-Parts = dict[str, dict[str, Any]]
+type Parts = dict[str, dict[str, Any]]
 
 
 class Starts:

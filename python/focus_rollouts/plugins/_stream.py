@@ -32,7 +32,7 @@ from ._player import Player
 MAX_UNSCORED = 256
 INTERRUPT_SECONDS = 0.1
 
-Task = Mapping[str, object]
+type Task = Mapping[str, object]
 
 
 class Group(NamedTuple):

@@ -21,7 +21,7 @@ from typing import Any
 
 MAX_WRAPPERS = 16
 PASSES_ALL = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS
-UNIONS: tuple[Any, ...] = (typing.Union, getattr(types, "UnionType", typing.Union))
+UNIONS: tuple[Any, ...] = (typing.Union, types.UnionType)
 # This stands for each part of a hint that cannot be read. A type variable fits wherever a type does.
 Unread = typing.TypeVar("Unread")
 UNREAD: object = Unread
@@ -104,7 +104,7 @@ def resolved(hint: Any, names: Names, enclosing: tuple[object, ...]) -> Any:
 
 def evaluated(text: str, names: Names) -> object:
     """Returns the value of a quoted hint."""
-    with suppress(TypeError):  # Python 3.9 has no | for types, and no version has it for `"Book" | None`
+    with suppress(TypeError):  # Python has no | for a text, as in `"Book" | None`
         return eval(text, dict(names.maps[0]), names)
     # So `dict[str, a | b]` becomes `_or(dict[_or(str), _or(a, b)])`. A text in quotes stays as it is.
     marks = {"[": "[_or(", "]": ")]", ",": "), _or(", "|": ","}

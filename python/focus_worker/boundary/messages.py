@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ..runtime.frames import Frame
 
-Message = dict[str, object]  # a chat message as the user's code has it, which can hold images and any other key
+type Message = dict[str, object]  # a chat message as the user's code has it, which can hold images and any other key
 
 ROLES = ("system", "developer", "user", "assistant", "tool")
 FIELDS = ("role", "content", "reasoning_content", "tool_calls", "tool_call_id", "name")

@@ -19,7 +19,7 @@ from ..runtime.calls import Call
 if TYPE_CHECKING:
     from PIL.Image import Image
 
-Part = dict[str, str]
+type Part = dict[str, str]
 
 # The Go package internal/turn/picture has the same limits and formats. focus checks each picture again.
 MAX_BYTES = 32 << 20

@@ -3,15 +3,9 @@
 from __future__ import annotations
 
 import json
-import sys
-import typing
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any
 
-from .records import classes_in, is_typed_dict
-
-Schema = dict[str, Any]
+type Schema = dict[str, Any]
 
 
 class BadArgument(Exception):
@@ -25,9 +19,8 @@ class Adapter:
         from pydantic import TypeAdapter
 
         self.name = name
-        with readable_typed_dicts(hint):
-            self.adapter = TypeAdapter(hint)
-            schema = self.adapter.json_schema()
+        self.adapter = TypeAdapter(hint)
+        schema = self.adapter.json_schema()
         self.schema: Schema = flattened(schema, schema.get("$defs", {}))
 
     def convert(self, value: object) -> object:
@@ -49,41 +42,6 @@ def with_other_keys(made: object, given: object) -> object:
     if type(made) is list and isinstance(given, list) and len(made) == len(given):
         return list(map(with_other_keys, made, given))
     return made
-
-
-@contextmanager
-def readable_typed_dicts(hint: object) -> Iterator[None]:
-    """Lets pydantic read the TypedDicts of a hint.
-
-    Before Python 3.12, it accepts only the TypedDict of typing_extensions.
-    """
-    refused: list[Any] = [
-        kind
-        for kind in classes_in(hint)
-        if sys.version_info < (3, 12) and is_typed_dict(kind) and type(kind).__module__ == "typing"
-    ]
-    twins = {kind: twin_of(kind) for kind in refused if not hasattr(kind, "__get_pydantic_core_schema__")}
-    for kind in twins:
-        kind.__get_pydantic_core_schema__ = lambda source, handler: handler.generate_schema(twins[source])
-    try:
-        yield
-    finally:
-        for kind in twins:
-            del kind.__get_pydantic_core_schema__
-
-
-def twin_of(kind: Any) -> Any:
-    """Returns a TypedDict of typing_extensions with the same fields as one of typing."""
-    import typing_extensions
-
-    extensions: Any = typing_extensions
-    fields = typing.get_type_hints(kind, include_extras=True)
-    for name in kind.__optional_keys__:
-        if typing.get_origin(fields[name]) not in (extensions.Required, extensions.NotRequired):
-            fields[name] = extensions.NotRequired[fields[name]]
-    twin = extensions.TypedDict(kind.__name__, fields)
-    twin.__doc__ = kind.__doc__
-    return twin
 
 
 def flattened(schema: object, definitions: Schema) -> Any:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ..runtime.messages import Message, Sample
 
-Named = dict[str, object]  # values by their names, such as the keyword arguments of a call
+type Named = dict[str, object]  # values by their names, such as the keyword arguments of a call
 
 # A reward gets its completion in one of these two forms.
 TEXT, MESSAGES = "text", "messages"

@@ -2,7 +2,6 @@
 
 import inspect
 import re
-import sys
 import textwrap
 import typing
 from collections.abc import Container
@@ -28,12 +27,6 @@ def self_names(kind: type, name: str) -> set[str]:
     return {"self", *(one.name for one in first if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD))}
 
 
-def shown_hints(method: object) -> dict[str, object]:
-    """Returns the hints from which the schema of a tool is made."""
-    # Before Python 3.11, a default of None makes a hint optional, also for transformers.
-    return hints_of(method) if sys.version_info >= (3, 11) else parameter_hints(method)
-
-
 def parameter_hints(method: object) -> dict[str, object]:
     """Returns the types that the arguments of a tool can have. A default of None allows None."""
     hints = hints_of(method)
@@ -56,7 +49,7 @@ def tool_schema(name: str, method: object, hidden: Container[str], optional: Con
     optional names the parameters that the model may leave out.
     """
     description, about = read_docstring(inspect.getdoc(method) or "")
-    hints = shown_hints(method)
+    hints = hints_of(method)
     signature = Signature.of(method)
     names = [n for n in signature.names if n != "self" and n not in hidden]
     needed = [n for n in names if n not in optional]

@@ -152,5 +152,3 @@ def install() -> None:
             if audited.function in able:
                 able.add(audited)
         setattr(os, name, audited)
-        if accessor := getattr(sys.modules.get("pathlib"), "_NormalAccessor", None):  # before Python 3.11
-            setattr(accessor, name, audited)

@@ -11,7 +11,7 @@ import math
 import sys
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from types import FrameType
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ..boundary.results import NoScore
 from ..runtime import clock
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
 # The requests are sent after so many rounds of the event loop without a new one. By then, each task of nested calls of
 # asyncio.gather has made its request.
 QUIET_ROUNDS = 16
-
-Result = TypeVar("Result")
 
 
 class BadValue(NoScore):
@@ -80,7 +78,7 @@ class Dialogue:
         self.tasks: Tasks | None = None  # if it is set, requests are sent only when all these tasks wait for focus
         self.report: Callable[[], SearchReport] | None = None  # returns the report that a search sends with requests
 
-    def request(self, body: Mapping[str, object], read: Callable[[Any], Result]) -> Coroutine[Any, Any, Result]:
+    def request[Result](self, body: Mapping[str, object], read: Callable[[Any], Result]) -> Coroutine[Any, Any, Result]:
         """Returns a coroutine for the user to await. It sends a request to focus, and returns read(answer)."""
 
         line = line_of(user_frame())
@@ -90,7 +88,7 @@ class Dialogue:
 
         return self.watched(wait, line)
 
-    def watched(self, run: Callable[[], Awaitable[Result]], line: str) -> Coroutine[Any, Any, Result]:
+    def watched[Result](self, run: Callable[[], Awaitable[Result]], line: str) -> Coroutine[Any, Any, Result]:
         """Returns a coroutine for the user to await.
 
         If the method returns without awaiting it, the error names the line.
@@ -134,7 +132,7 @@ class Dialogue:
         if self.paused and not self.paused.done():
             self.paused.set_result((None, None))
 
-    def then(self, returned: object, finish: Callable[[Any], Result]) -> Result | Awaitable[Result]:
+    def then[Result](self, returned: object, finish: Callable[[Any], Result]) -> Result | Awaitable[Result]:
         """Calls finish with the result of the user's function, which can be plain or async."""
 
         async def later(awaitable: Awaitable[object]) -> Result:

@@ -4,9 +4,7 @@
 # The Go struct above each class explains its keys. Only type checkers read this file: import it under TYPE_CHECKING.
 
 from collections.abc import Mapping, Sequence
-from typing import Any, TypedDict
-
-from typing_extensions import NotRequired
+from typing import Any, NotRequired, TypedDict
 
 # cmd/internal/job/method.answer, which Go writes.
 class AskAnswer(TypedDict):

@@ -94,12 +94,11 @@ def reads_from_import(error: BaseException) -> bool:
     Any other value can be a module by the model's choice, as the result of `eval("math")` is.
     """
     at = innermost(error)
-    attribute = ("LOAD_ATTR", "LOAD_METHOD")
-    if not at or operation(at) not in attribute:
+    if not at or operation(at) != "LOAD_ATTR":
         return False
     steps = [step for step in dis.get_instructions(at.tb_frame.f_code) if step.opname != "EXTENDED_ARG"]
     imported = [after.argval for step, after in itertools.pairwise(steps) if step.opname.startswith("IMPORT_")]
-    base = next(step for step in reversed(steps) if step.offset < at.tb_lasti and step.opname not in attribute)
+    base = next(step for step in reversed(steps) if step.offset < at.tb_lasti and step.opname != "LOAD_ATTR")
     # One instruction can handle two local variables, and the second is then the one that is read.
     name = base.argval[-1] if isinstance(base.argval, tuple) and base.argval else base.argval
     is_imported = any(name == stored or isinstance(stored, tuple) and name == stored[0] for stored in imported)
@@ -188,7 +187,7 @@ def is_import_race(error: BaseException) -> bool:
     if "_frozen_importlib._DeadlockError" in names_of(error):
         return True
     unfinished = re.match(r"partially initialized module '([\w.]+)'", read(str, lambda: str(error)) or "")
-    if not unfinished or last_operation(error) not in ("LOAD_ATTR", "LOAD_METHOD"):
+    if not unfinished or last_operation(error) != "LOAD_ATTR":
         return False
     # A circular import through a file of the model gives the same error. But that import fails, and so leaves sys.modules.
     file = read(str, lambda: sys.modules[unfinished[1]].__file__)

@@ -1,7 +1,4 @@
-"""Reads the bytecode of a function in the same form under each Python from 3.11 on.
-
-Older ones give no source positions.
-"""
+"""Reads the bytecode of a function in the same form under each version of Python."""
 
 from __future__ import annotations
 
@@ -14,20 +11,18 @@ from typing import Any, NamedTuple
 # Maps the names that only some versions of Python have for an instruction to one common name.
 USUAL_NAMES = {
     "BINARY_SLICE": "BINARY_SUBSCR",
-    "LOAD_CLASSDEREF": "LOAD_DEREF",
     "LOAD_COMMON_CONSTANT": "LOAD_CONST",
     "LOAD_FAST_BORROW": "LOAD_FAST",
     "LOAD_FAST_CHECK": "LOAD_FAST",
     "LOAD_FROM_DICT_OR_DEREF": "LOAD_DEREF",
     "LOAD_FROM_DICT_OR_GLOBALS": "LOAD_NAME",
-    "LOAD_METHOD": "LOAD_ATTR",
     "LOAD_SMALL_INT": "LOAD_CONST",
     "LOAD_SUPER_ATTR": "LOAD_ATTR",
     "STORE_SLICE": "STORE_SUBSCR",
 }
 SUBSCRIPTS = ("BINARY_SUBSCR", "STORE_SUBSCR", "DELETE_SUBSCR")
 
-Position = tuple[int, int]  # a line and a column
+type Position = tuple[int, int]  # a line and a column
 NOWHERE = (-1, -1)
 
 
@@ -56,7 +51,7 @@ def steps_of(code: types.CodeType) -> list[Step]:
 
 def split(one: dis.Instruction) -> Iterator[Step]:
     """Yields one step, or two for an instruction such as STORE_FAST_LOAD_FAST, which Python has since 3.13."""
-    positions = getattr(one, "positions", None) or [None] * 4
+    positions = one.positions or [None] * 4
     line, end_line, column, end_column = (-1 if number is None else number for number in positions)
     start, end = (line, column), (end_line, end_column)
     if one.opname.count("_FAST") == 2:

@@ -8,8 +8,7 @@ import types
 
 def is_in_use() -> bool:
     """Says whether a debugger is attached to this process, or pdb has stopped in it."""
-    monitoring = getattr(sys, "monitoring", None)  # Python 3.11 has none
-    if sys.gettrace() or monitoring and monitoring.get_tool(monitoring.DEBUGGER_ID):
+    if sys.gettrace() or sys.monitoring.get_tool(sys.monitoring.DEBUGGER_ID):
         return True
     # The command `continue` of pdb ends the tracing, and saves the handler of Ctrl-C that it replaces. An import of pdb
     # proves nothing, because PyTorch imports it.

@@ -190,7 +190,7 @@ def machine() -> MachineAnswer:
         os.path.basename(path) for folder in os.get_exec_path() for path in glob.glob(glob.escape(folder or ".") + "/*")
     }
     return {
-        "modules": sorted(modules - set(getattr(sys, "stdlib_module_names", ()))),
+        "modules": sorted(modules - sys.stdlib_module_names),
         "programs": sorted(programs),
         "variables": sorted(os.environ),
     }

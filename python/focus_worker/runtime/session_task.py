@@ -64,8 +64,8 @@ class SessionTask:
             return
         result.runs_in = self.task
         result.set_result(await work)
-        # From Python 3.11 on, timeouts and task groups of the next call would still see a cancellation of this one.
-        while hasattr(self.task, "uncancel") and self.task.cancelling():
+        # Timeouts and task groups of the next call would still see a cancellation of this one.
+        while self.task.cancelling():
             self.task.uncancel()
 
     def give_up(self, _: object) -> None:

@@ -8,7 +8,7 @@ import torch
 from accelerate.state import AcceleratorState
 from accelerate.utils import gather_object
 from focus_rollouts import JobError
-from focus_rollouts.groups import rollouts
+from focus_rollouts.groups import _rollouts
 from focus_rollouts.plugins._sampler import transformers
 from focus_rollouts.plugins._sampler.logits import scored
 from focus_rollouts.plugins.trl import FocusTrainer
@@ -80,7 +80,7 @@ class ReplicasTest(ScriptTest):
             self.assertEqual(sum(counts), 16)
             self.assertGreater(min(counts), 0)
             steps = gather_object(
-                [[list(row["token_ids"][row["prompt_len"] :]) for [row] in rollouts(group)] for group in self.groups]
+                [[list(row["token_ids"][row["prompt_len"] :]) for [row] in _rollouts(group)] for group in self.groups]
             )
             theirs = self.replica(GRPOTrainer)
             theirs._generate_single_turn = lambda *_: (steps.pop(0)[4 * rank :][:4], None, None)

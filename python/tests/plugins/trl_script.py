@@ -15,7 +15,7 @@ import scripted
 import torch
 from datasets import Dataset
 from focus_rollouts import info, weighted
-from focus_rollouts.groups import rollouts
+from focus_rollouts.groups import _rollouts
 from focus_rollouts.plugins._player import Player
 from focus_rollouts.plugins.trl import FocusTrainer
 from plugged import PluginTest
@@ -275,7 +275,7 @@ class ScriptTest(PluginTest):
 
     def theirs(self, model, *args, **more):
         """Returns a trainer whose rollouts begin as those that focus has played, in the same order."""
-        begun = collections.deque(rows[0] for group in self.groups for rows in rollouts(group))
+        begun = collections.deque(rows[0] for group in self.groups for rows in _rollouts(group))
         trainer = self.trainer(GRPOTrainer, *args, **more)
 
         def first_reply(prompt):

@@ -30,14 +30,13 @@ SPELLINGS = {
     "annotated": ("", "", "Annotated[T, []]"),
     "quoted inside": ("", "", "Annotated['T', 1]"),
     "a variable": (FUTURE, "Own = T", "Own"),
+    "an alias": ("", "type Own = T", "Own"),
     "optional": ("", "", "typing.Optional['T']"),
     "optional with a bar": (FUTURE, "", "T | None"),
     "optional with a bar after quotes": (FUTURE, "", "'T' | None"),
     "optional without its import": (FUTURE, "", "Optional[T]"),
 }
 NEIGHBOURS = ["int", "'Missing'", "'missing.Type[int]'", "'any words'", "'Literal[Missing]'", "[str]"]
-if sys.version_info >= (3, 12):
-    SPELLINGS["an alias"] = ("", "type Own = T", "Own")
 if sys.version_info >= (3, 14):
     NEIGHBOURS.append("Missing")
 WRAPPERS = {

@@ -6,7 +6,7 @@ import random
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 import numpy
 
@@ -62,9 +62,6 @@ class Game(Protocol):
     def step(self, reply: Reply) -> Step: ...
 
 
-G = TypeVar("G", bound=Game)
-
-
 @dataclass
 class Played:
     opening: str
@@ -104,14 +101,14 @@ def derived_seed(*parts: str) -> int:
 TASK_SEED = derived_seed("task", str(JOB_SEED), "0")  # of the first task of a job
 
 
-def begin(make: Callable[[], G]) -> G:
+def begin[G: Game](make: Callable[[], G]) -> G:
     """Some games draw numbers before `reset` has set their seed."""
     random.seed(TASK_SEED)
     numpy.random.seed(TASK_SEED % 2**32)
     return make()
 
 
-def first_game(make: Callable[[], G]) -> G:
+def first_game[G: Game](make: Callable[[], G]) -> G:
     """Raises LeftOut if the package cannot begin an episode here."""
     try:
         return begin(make)

@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TypeVar
 
 import managers
 import model
@@ -20,8 +19,6 @@ from user import plans
 SOLVED_ABOVE = 0.5
 FINAL_REQUEST = "No steps are left. Reply with your final answer now, in words and without calling a tool."
 NO_STEPS = "Not run: no steps are left."
-Item = TypeVar("Item")
-Key = TypeVar("Key")
 
 
 @dataclass(eq=False)
@@ -226,7 +223,7 @@ class Rollout:
         return [part["extra"] for part in self.last["info"].get("rewards", []) if key in part.get("extra", {})]
 
 
-def grouped(items: Iterable[Item], key: Callable[[Item], Key]) -> dict[Key, list[Item]]:
+def grouped[Item, Key](items: Iterable[Item], key: Callable[[Item], Key]) -> dict[Key, list[Item]]:
     groups = defaultdict(list)
     for item in items:
         groups[key(item)].append(item)

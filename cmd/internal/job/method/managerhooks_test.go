@@ -149,8 +149,6 @@ func TestAHookThatCannotWorkIsRefusedBeforeTheRun(t *testing.T) {
 func TestTheBuiltInManagersNeedNoPackage(t *testing.T) {
 	m := newBareBench(t, t.TempDir()).load(t, `
 from focus_rollouts import AppendOnly, ContextTools, Segments, Summarize
-from focus_rollouts.context.base import Applied
-from focus_rollouts.context.compaction import DEFAULT_INSTRUCTION
-context = Summarize(instruction=DEFAULT_INSTRUCTION)`)
-	assert.JSONEq(t, fmt.Sprintf(`{"kind": "summarize", "instruction": %q}`, contexts.DefaultInstruction), BuiltInOf(m))
+context = Summarize(instruction="Take notes.")`)
+	assert.JSONEq(t, `{"kind": "summarize", "instruction": "Take notes."}`, BuiltInOf(m))
 }

@@ -10,7 +10,7 @@ from typing import Any
 
 from .requests import Distribution, Limits, Refused, Request, Token
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 _NEUTRAL = {"n": 1, "repetition_penalty": 1, "presence_penalty": 0, "frequency_penalty": 0}
 
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-Ids = NDArray[np.int32]
+type Ids = NDArray[np.int32]
 PASS = 64  # an estimate of what one more forward pass costs, in tokens
 
 

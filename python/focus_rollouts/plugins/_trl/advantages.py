@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from trl import GRPOConfig
 
 EPS = 1e-4  # TRL adds this number to each standard deviation.
-Rewards = Sequence[Sequence[Sequence[float]]]  # Rewards are indexed by group, rollout and reward function.
+type Rewards = Sequence[Sequence[Sequence[float]]]  # Rewards are indexed by group, rollout and reward function.
 
 
 def mean(values: Iterable[float]) -> float:

@@ -45,7 +45,7 @@ class Pass:
     as_in_trl: bool
 
 
-Steps = list[list[Pass]]
+type Steps = list[list[Pass]]
 """The passes of each step of one rank."""
 
 

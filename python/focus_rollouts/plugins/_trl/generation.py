@@ -31,7 +31,7 @@ class Record:
     failures: int
 
 
-Results = tuple[list[list[Record]], dict[str, list[float]]]
+type Results = tuple[list[list[Record]], dict[str, list[float]]]
 """The records for each row of the dataset, and the values that reward functions have passed to `log_metric`."""
 
 

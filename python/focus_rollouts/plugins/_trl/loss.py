@@ -32,7 +32,7 @@ from .settings import parallelism_problems
 from .terms import Terms
 from .width import Forward, Scores, narrowed
 
-Tensors = dict[str, Any]
+type Tensors = dict[str, Any]
 
 
 class RowsTrainer(DealingTrainer):

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from ..._protocol._large import stored_info
-from ...groups import rollouts
+from ...groups import _rollouts
 from ...row import Row, trainable
 from .._samples import counted_reward, sample_of
 from .advantages import deviation, mean
@@ -62,7 +62,7 @@ class Completion:
 
 def completions_of(group: Sequence[Row]) -> list[Completion]:
     """Returns the rollouts of a group in which the model has replied."""
-    found = [Completion(rows) for rows in (rollouts(group) if group else ()) if rows[-1]["kind"] != "value-probe"]
+    found = [Completion(rows) for rows in (_rollouts(group) if group else ()) if rows[-1]["kind"] != "value-probe"]
     return [one for one in found if one.length]
 
 

@@ -13,14 +13,13 @@ import sys
 import weakref
 from collections.abc import Callable, Iterator
 from multiprocessing.connection import Client, Connection, Listener
-from typing import Any, TypeVar
+from typing import Any
 
 from accelerate.utils import broadcast_object_list
 
 from ..._protocol._wire import JobError
 from ..._running import _caller
 
-T = TypeVar("T")
 _QUESTION = "question"
 _all: weakref.WeakSet[Peers] = weakref.WeakSet()
 
@@ -61,7 +60,7 @@ class Peers:
         """Returns the sockets of the other ranks, in their order."""
         return [self._receive_socket(rank) for rank in sorted(self.links)]
 
-    def in_main_process(self, work: Callable[[], T]) -> T | None:
+    def in_main_process[T](self, work: Callable[[], T]) -> T | None:
         """Calls `work` in the main process.
 
         The other ranks wait as they would for a job, so that their models sample and their Python objects run.

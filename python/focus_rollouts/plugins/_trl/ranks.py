@@ -8,7 +8,7 @@ import contextlib
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import torch
 from accelerate.utils import broadcast_object_list
@@ -18,13 +18,12 @@ from ..._protocol._wire import JobError
 if TYPE_CHECKING:
     from accelerate import Accelerator
 
-T = TypeVar("T")
 # The most seconds between two heartbeats. A script that makes the process group itself can have a shorter timeout than
 # `ddp_timeout`.
 _LONGEST_PAUSE = 30
 
 
-def from_main_process(accelerator: Accelerator, timeout: float, work: Callable[[], T]) -> T:
+def from_main_process[T](accelerator: Accelerator, timeout: float, work: Callable[[], T]) -> T:
     """Calls `work` in the main process, and returns its result on all ranks. Its error is a `JobError` on the others.
 
     timeout: The seconds that a collective operation may take. It still ends the others if the main process is lost.
@@ -45,7 +44,7 @@ def from_main_process(accelerator: Accelerator, timeout: float, work: Callable[[
     return result
 
 
-def parts_from_main_process(accelerator: Accelerator, timeout: float, work: Callable[[], list[T]]) -> T:
+def parts_from_main_process[T](accelerator: Accelerator, timeout: float, work: Callable[[], list[T]]) -> T:
     """Like `from_main_process`, but `work` returns a part for each rank, and each gets only its own."""
     parts: list[Any] = []
     from_main_process(accelerator, timeout, lambda: parts.extend(work()))

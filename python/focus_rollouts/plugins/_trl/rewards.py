@@ -34,7 +34,7 @@ RECORD = "focus_record"
 """The key beside a score that names its `Record`. Its value is a text, because a number would become a metric."""
 
 # Makes new episodes for each reward function, because a function may change the episodes that it gets.
-Episodes = Callable[[], list[scoring.Episode]]
+type Episodes = Callable[[], list[scoring.Episode]]
 
 
 class Rollout(NamedTuple):

@@ -19,7 +19,7 @@ from typing import Any
 import torch
 
 # The logprobs and entropies of the responses, and the load-balancing loss.
-Scores = tuple[torch.Tensor, torch.Tensor | None, torch.Tensor | None]
+type Scores = tuple[torch.Tensor, torch.Tensor | None, torch.Tensor | None]
 
 
 @dataclasses.dataclass(frozen=True)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ...runtime.messages import StepAnswer, StepCall, ToolSchema
 
 
-Options = Mapping[str, object]  # the job's env.args
+type Options = Mapping[str, object]  # the job's env.args
 
 
 class StateWatch(Protocol):

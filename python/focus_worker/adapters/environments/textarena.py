@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...runtime.messages import StepAnswer, StepCall
 
 
-Event = tuple[int, object, object]  # the sender, the text and its ObservationType
+type Event = tuple[int, object, object]  # the sender, the text and its ObservationType
 
 
 class BareGame(Protocol):

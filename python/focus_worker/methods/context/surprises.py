@@ -87,7 +87,7 @@ def read_from_self(methods: Iterable[Callable[..., object]]) -> set[str]:
     for code in (code for method in methods for code in codes_of(method)):
         steps = [step for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
         for i, step in enumerate(steps):
-            if step.opname not in ("LOAD_ATTR", "LOAD_METHOD"):
+            if step.opname != "LOAD_ATTR":
                 continue
             loaded = steps[i - 1].argval
             # Since Python 3.13, one instruction can load two variables.
