@@ -107,7 +107,7 @@ func (f *fold) staysAfterGaps() int {
 		return f.firstKept
 	}
 	withoutNotes := f.m.memory(f.m.annotated(f.question.Begin, nil, c.State))
-	if c.leavesRoom(withoutNotes, unread, f.maxTokens) {
+	if c.leavesRoom(append(withoutNotes, c.requestBefore(unread)...), unread, f.maxTokens) {
 		return unread
 	}
 	return f.firstKept

@@ -59,28 +59,19 @@ func (f *fold) askGuided(ctx context.Context) (rollout.State, error) {
 }
 
 // guidedMemory returns the messages that show guided notes, between the task's first messages and the kept turns.
-// asUser has the notes as a user message, which is the fallback.
+// asUser has the notes as a user message and the open request, which is the fallback.
 func (m *Summarize) guidedMemory(c *Compaction, notes string, asUser []rollout.Message, firstKept int) []rollout.Message {
-	// The user's latest request is kept beside the notes. Guided notes list results, so they may lack what the user has
-	// asked since the task began.
-	var request []rollout.Message
-	if at := c.latestRequest(); c.hasTaskTools() && c.SeedLen() <= at && at < firstKept {
-		request = c.Messages[at : at+1]
-	}
 	// The notes are shown as the result of the last folded tool call. A small model takes a user message for a new
 	// task, and repeats its first call. After a tool result it goes on.
 	if call, ok := c.callAnsweredBefore(firstKept); ok {
 		reply := rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}, Summary: true}
 		result := rollout.ToolResult(call, notes)
 		result.Summary = true
-		memory := append(slices.Clone(request), reply, result)
+		memory := append(c.requestBefore(firstKept), reply, result)
 		// The call is repeated only if it is short. Its arguments can hold a whole file, which the fold must drop.
 		if messageTokens(c.Agent)(reply) <= m.MaxNotesTokens(c.Agent) && c.leavesRoom(memory, firstKept, 0) {
 			return memory
 		}
-	}
-	if memory := slices.Concat(asUser, request); c.leavesRoom(memory, firstKept, 0) {
-		return memory
 	}
 	return asUser
 }

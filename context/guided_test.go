@@ -100,7 +100,7 @@ func TestWhereGuidedNotesStand(t *testing.T) {
 		"a request before the call": {[][]rollout.Message{request(1), turn(1), turn(1)}, "uat*at"},
 		"a request after the call":  {[][]rollout.Message{turn(1), request(1), turn(1)}, "u*uat"},
 		"a request that is kept":    {[][]rollout.Message{turn(1), request(1)}, "at*au"},
-		"a request without room":    {[][]rollout.Message{request(4000), turn(1), turn(1)}, "u*at"},
+		"a request without room":    {[][]rollout.Message{request(4000), turn(1), turn(1)}, "u*u"},
 	} {
 		a := (&walk{window: 4000}).agent(t, agent.Config{}, guided(t, 1))
 		s := start(t, a)

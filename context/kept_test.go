@@ -25,7 +25,7 @@ func TestFewerMessagesStayIfTheyWouldFillTheContext(t *testing.T) {
 	}
 }
 
-func TestUnreadResultsComeBeforeARequestThatDoesNotFit(t *testing.T) {
+func TestARequestComesBeforeUnreadResultsThatDoNotFit(t *testing.T) {
 	page := strings.Repeat("p", 2000)
 	a, err := agent.New(agent.Config{
 		Policy: scripted.NewWindow(scripted.Say(look("a"), "42"), 4096), Env: environment(t, envConfig{Pages: map[string]string{"a": page}}),
@@ -33,7 +33,7 @@ func TestUnreadResultsComeBeforeARequestThatDoesNotFit(t *testing.T) {
 	})
 	require.NoError(t, err)
 	s := steps(t, a, start(t, a).WithMessages(rollout.User(strings.Repeat("r", 2000))), 3)
-	require.Contains(t, text(s.Last().Prefix().Slice()), page)
+	require.Contains(t, text(s.Last().Prefix().Slice()), strings.Repeat("r", 2000))
 }
 
 func TestMaskingKeepsTheNotesOfAGame(t *testing.T) {

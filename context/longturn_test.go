@@ -80,9 +80,10 @@ func TestALongMessageOfTheUserGetsOldToo(t *testing.T) {
 	h := playByHand(t, envConfig{Words: true, Talk: true}, prefix(t, contexts.PrefixSummaryConfig{Window: 20_000, ReserveTokens: 18_000, KeepRecentTokens: 5}))
 	h.step("one")
 	h.state = h.state.WithMessages(rollout.Assistant("two"), rollout.User(strings.Repeat("x", 4000)))
-	for range 3 {
-		h.step("notes, or a reply")
-	}
+	h.step("notes")
+	h.step("three")
+	h.state = h.state.WithMessages(rollout.Assistant("four"), rollout.User("A new request."))
+	h.step("notes")
 	require.Equal(t, 2, h.state.Rewrites.Len())
 	require.Less(t, h.state.Rewrites.At(1).After, 2000)
 }

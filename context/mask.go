@@ -140,8 +140,14 @@ func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	}
 	unread := c.afterLastReply()
 	old := observations[:max(0, len(observations)-keep)]
-	// The notes of a guided fold have the role of a result, and must stay.
-	return slices.DeleteFunc(old, func(i int) bool { return i >= unread || c.Messages[i].Masked || c.Messages[i].Summary })
+	var request []int
+	if !hasTools {
+		request = c.openRequest()
+	}
+	return slices.DeleteFunc(old, func(i int) bool {
+		// The notes of a guided fold have the role of a result, and must stay.
+		return i >= unread || c.Messages[i].Masked || c.Messages[i].Summary || slices.Contains(request, i)
+	})
 }
 
 // spares reports whether the last of the given messages is a result of a tool in KeepTools, and so is never masked.

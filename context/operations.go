@@ -71,7 +71,7 @@ func readArguments(c OperationCall, into any) error {
 
 // replaceRange replaces the messages in a range, which is counted from 1 after the seed.
 // The range must not include the reply that makes the call, and must not separate a call
-// from its results.
+// from its results. The user's open request stays.
 func replaceRange(rs rollout.State, from, to int, effect string, by ...rollout.Message) (Operated, error) {
 	all := rs.Messages.AppendTo(nil)
 	seed := min(len(rs.Seed), len(all))
@@ -97,10 +97,16 @@ func replaceRange(rs rollout.State, from, to int, effect string, by ...rollout.M
 		}
 		return Operated{}, &Error{fmt.Sprintf("Nothing changed: message %d has results after it. End with them, at %d.", to, end)}
 	}
-	kept := slices.Concat(all[:seed+from-1], by, all[seed+to:])
-	n := to - from + 1
-	return Operated{
-		Rollout: rs.Rewritten(kept), Effect: effect,
-		Result: fmt.Sprintf("%s %d messages; %d are left before this call", effect, n, len(after)-n+len(by)),
-	}, nil
+	c := Compaction{Messages: all, Seed: rs.Seed, Rollout: rs}
+	request := c.requestWithin(seed+from-1, seed+to)
+	n := to - from + 1 - len(request)
+	if n == 0 {
+		return Operated{}, &Error{"Nothing changed: the user's open request must stay."}
+	}
+	result := fmt.Sprintf("%s %d messages; %d are left before this call", effect, n, len(after)-n+len(by))
+	if len(request) > 0 {
+		result += "; the user's open request has stayed"
+	}
+	kept := slices.Concat(all[:seed+from-1], by, request, all[seed+to:])
+	return Operated{Rollout: rs.Rewritten(kept), Effect: effect, Result: result}, nil
 }

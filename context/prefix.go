@@ -101,7 +101,7 @@ func (c PrefixSummaryConfig) Validate() error {
 }
 
 // PrefixSummary replaces the older part of the conversation by a summary and keeps the
-// recent part word for word. The seed stays. The next summary includes this one.
+// recent part word for word. The seed and the open request stay. The next summary includes this one.
 type PrefixSummary struct {
 	Base
 	cfg PrefixSummaryConfig
@@ -188,7 +188,7 @@ func (m *PrefixSummary) withSummary(c Compaction, firstKept int, text string, tu
 	marker := rollout.User(m.wrapped(text))
 	marker.Summary = true
 	return Result{
-		Messages: slices.Concat(c.Seed, []rollout.Message{marker}, c.Messages[firstKept:]),
+		Messages: slices.Concat(c.Seed, c.withRequest([]rollout.Message{marker}, firstKept), c.Messages[firstKept:]),
 		State:    c.State, Turns: turns, Effect: effectSummarised,
 		Replaced: rollout.Span{Start: c.SeedLen(), End: firstKept},
 	}

@@ -146,15 +146,15 @@ func (m *PrefixSummary) selectCut(c *Compaction, view summary.View) (int, bool) 
 		return cut, ok
 	}
 	from := c.SeedLen() + cut
-	for unread := c.unreadFrom(); from < unread && !c.leavesRoom(nil, from, m.MaxNotesTokens(c.Agent)); {
+	for unread := c.unreadFrom(); from < unread && !c.leavesRoom(c.requestBefore(from), from, m.MaxNotesTokens(c.Agent)); {
 		from = c.cutFrom(from + 1)
 	}
 	// The request shows only a part of a long result. So unread ones stay if they can.
-	if !c.fitsWindow(nil, from) {
+	if !c.fitsWindow(c.requestBefore(from), from) {
 		from = len(c.Messages)
 	}
-	isNew := func(m rollout.Message) bool { return !m.Summary }
-	return from - c.SeedLen(), slices.ContainsFunc(c.Messages[c.SeedLen():from], isNew)
+	// An earlier summary and the open request would stay, so they alone are nothing to summarise.
+	return from - c.SeedLen(), len(c.pinnedBefore(from)) < from-c.SeedLen()
 }
 
 // askForSummary asks in place if it may and can, and else in a conversation of its own.

@@ -64,17 +64,18 @@ func (m *PrefixSummary) Plan(ctx context.Context, c Compaction) (Plan, error) {
 	}
 	ask := func(ctx context.Context, c Compaction) (Result, error) { return m.complete(ctx, c, at, ofHook) }
 	version := c.Rollout.ContextVersion
-	replaced := c.Prompt.Len() - c.promptTokens(nil, at.FirstKept)
+	request := c.requestBefore(at.FirstKept)
+	replaced := c.Prompt.Len() - c.promptTokens(request, at.FirstKept)
 	fits := func(now Compaction) bool {
 		// The plan fits if the kept messages still leave room, although a long result can have come since. The summary
 		// is not read here: if its text decided whether it is used, the trained summaries would be a biased sample.
-		kept := now.promptTokens(nil, at.FirstKept)
+		kept := now.promptTokens(request, at.FirstKept)
 		notes := m.MaxNotesTokens(now.Agent)
 		if now.Rollout.ContextVersion != version && now.Prompt.Len()-kept < min(notes, replaced/2) {
 			// Masking has removed most of what the summary would replace, so the fold might free nothing.
 			return false
 		}
-		return kept <= m.tokenLimits(now.Agent).trigger && now.leavesRoom(nil, at.FirstKept, notes)
+		return kept <= m.tokenLimits(now.Agent).trigger && now.leavesRoom(request, at.FirstKept, notes)
 	}
 	return Plan{Ask: ask, Fits: fits}, nil
 }

@@ -13,14 +13,14 @@ import (
 // KeepRecent keeps the seed and the last messages, and does not call the model. Tool
 // results without their call are dropped too, so fewer than Keep messages may stay.
 //
-// Beyond Keep, it keeps results that the model has not read, the user's latest request and the notes of
+// Beyond Keep, it keeps the user's open request. It also keeps results that the model has not read and the notes of
 // other managers, as far as they fit the context length.
 //
 // A literal needs a Trigger, or else it compacts only by hand. [NewKeepRecent] sets one.
 type KeepRecent struct {
 	Base
 	// Keep is the number of messages that stay after the first messages of the task. With 0 only the
-	// task stays, but [NewKeepRecent] takes 0 for 4.
+	// task and the open request stay, but [NewKeepRecent] takes 0 for 4.
 	Keep int `yaml:"keep" default:"4"`
 }
 
@@ -65,7 +65,7 @@ func (m KeepRecent) Compact(_ context.Context, c Compaction) (Result, error) {
 // selectKept returns where the last messages begin, and the older ones that stay before them.
 func (m KeepRecent) selectKept(c *Compaction) (pinned []rollout.Message, from int) {
 	if m.Keep == 0 {
-		return nil, len(c.Messages)
+		return c.requestBefore(len(c.Messages)), len(c.Messages)
 	}
 	counted := c.cutFrom(len(c.Messages) - m.Keep)
 	unread := c.unreadFrom()
@@ -77,41 +77,25 @@ func (m KeepRecent) selectKept(c *Compaction) (pinned []rollout.Message, from in
 		}
 	}
 	pinned = c.pinnedBefore(unread)
+	request := c.requestBefore(unread)
 	switch {
 	case c.fitsWindow(pinned, unread):
 		return pinned, unread
-	case c.fitsWindow(nil, unread):
-		return nil, unread
+	case c.fitsWindow(request, unread):
+		return request, unread
 	}
 	return c.pinnedBefore(counted), counted
 }
 
-// pinnedBefore returns the notes and the latest request, as far as they stand before a position.
+// pinnedBefore returns the notes and the open request, as far as they stand before a position.
 func (c *Compaction) pinnedBefore(end int) (pinned []rollout.Message) {
-	request := c.latestRequest()
+	request := c.openRequest()
 	for i := c.SeedLen(); i < end; i++ {
-		if i == request || c.Messages[i].Summary {
+		if slices.Contains(request, i) || c.Messages[i].Summary {
 			pinned = append(pinned, c.Messages[i])
 		}
 	}
 	return pinned
-}
-
-// latestRequest returns the position of the user's latest message, or -1. Feedback on a mistake, such as
-// "The call is not valid JSON", has the role of the user too, but asks for nothing new.
-func (c *Compaction) latestRequest() int {
-	var feedback []rollout.Message
-	for t := range c.Rollout.History() {
-		if t.Transition != nil && t.Transition.Failure != nil {
-			feedback = append(feedback, t.Transition.Observations...)
-		}
-	}
-	for i, m := range slices.Backward(c.Messages) {
-		if m.Role == rollout.RoleUser && !m.Summary && !slices.ContainsFunc(feedback, m.SameContent) {
-			return i
-		}
-	}
-	return -1
 }
 
 // OrderToolResults puts the results of each assistant message right after it, in call

@@ -177,7 +177,7 @@ func (m *Summarize) PenaltyCap() *float64 { return m.constructed().cfg.PenaltyCa
 func (m *Summarize) CompactsOnOverflow() bool { return m.HasTrigger() }
 
 // Compact runs the fold and puts its notes in place of the messages between the seed and the kept
-// turns. It returns an [IncompleteError] when the model wrote no usable notes.
+// turns. The open request stays. It returns an [IncompleteError] when the model wrote no usable notes.
 func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err error) {
 	m = m.constructed() // a user's manager can embed a literal
 	if c.onlySeed() || m.cfg.MaxFolds > 0 && countOwnRewrites(&c.Rollout) >= m.cfg.MaxFolds {
@@ -211,9 +211,10 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	memory := m.memory(notes)
 	firstKept = f.firstKept
 	// The request had gaps, so the model may never have seen the newest results.
-	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(memory, unread, 0) {
+	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(c.withRequest(memory, unread), unread, 0) {
 		firstKept = unread
 	}
+	memory = c.withRequest(memory, firstKept)
 	if m.cfg.Guided {
 		memory = m.guidedMemory(&c, notes, memory, firstKept)
 	}
@@ -239,7 +240,7 @@ func (m *Summarize) selectKept(c *Compaction) (int, bool) {
 			}
 			continue
 		}
-		if c.leavesRoom(nil, from, m.MaxNotesTokens(c.Agent)) {
+		if c.leavesRoom(c.requestBefore(from), from, m.MaxNotesTokens(c.Agent)) {
 			return from, true
 		}
 	}

@@ -29,6 +29,8 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
             )
         if following.fold:
             check_fold(found, job, rollout, reply, following)
+    if rollout.env != "tools" and "python" not in rollout.managers:
+        check_open_request(found, job, rollout)
     if "mask_observations" in rollout.managers:
         check_masks(found, job, rollout)
     if "workspace" in rollout.managers:
@@ -38,6 +40,18 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
         last = rollout.replies[-1]
         is_due = last.turns[0].span.start > rollout.fold_keys["trigger"]["max"]
         found.met["folds that max_folds prevents"] += bool(rollout.folds) and is_due and not last.fold
+
+
+def check_open_request(found: Findings, job: Job, rollout: Rollout) -> None:
+    """A class with `step` is the user of a dialogue. Each prompt has its latest message, also after calls of a manager's tools."""
+    request = ""
+    for reply in rollout.main_replies:
+        if request and reply.turns:
+            is_kept = request in tokens.without_special(reply.turns[0].prompt)
+            # Notes replace an observation that has no room beside them.
+            found.need("open request is lost", is_kept or (job.limits_context and reply.fold), request[:20])
+            found.met["requests that outlast a fold"] += is_kept and bool(reply.fold)
+        request = reply.observation or request
 
 
 def paid_steps(rollout: Rollout) -> int:

@@ -86,6 +86,7 @@ EVENTS = [
     "rewinds",
     "rewrites of an open reply",
     "rewritten by context_tools",
+    "requests that outlast a fold",
     "rewritten by keep_recent",
     "rewritten by list",
     "rewritten by mask_observations",

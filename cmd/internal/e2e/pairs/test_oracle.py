@@ -200,6 +200,7 @@ LIST_DAMAGES = [
     ("recalled text", shown('(?<="text": ")[a-z]+')),
 ]
 BACKGROUND_DAMAGES = [("neither summarised nor kept", shown(r"seen(?= \w{8} left 2)"))]
+REQUEST_DAMAGES = [("open request is lost", shown(r"seen(?= \w{8} left)"))]
 GUIDED_DAMAGES = [("first words", shown("so far"))]
 STEP_DAMAGES = [
     ("seeds", lambda rows, job: job.features.update(seeds="no")),
@@ -398,6 +399,11 @@ class GuidedTest(ListTest):
 class BackgroundTest(ListTest):
     job_features = features.PLAIN | {"context": "prefix_summary", "background": "yes"}
     damages = BACKGROUND_DAMAGES
+
+
+class DialogueTest(ListTest):
+    job_features = features.PLAIN | {"context": "summarize"}
+    damages = REQUEST_DAMAGES
 
 
 class StepsTest(ListTest):

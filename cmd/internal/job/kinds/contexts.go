@@ -169,8 +169,8 @@ func (c segmentsConfig) manager() (contexts.Manager, error) {
 
 // keepRecentConfig is the configuration of keep_recent. It tells a written 0 from an absent key.
 type keepRecentConfig struct {
-	// Keep is the number of messages that stay after the first messages of the task. Unread results and the
-	// user's latest request stay too, if they fit. With 0, only the task stays. Default 4.
+	// Keep is the number of messages that stay after the first messages of the task. Unread results stay too, if they
+	// fit. With 0, only the task and the user's open request stay. Default 4.
 	Keep *int `yaml:"keep" default:"4"`
 }
 
