@@ -231,6 +231,23 @@ class JobTest(unittest.TestCase):
         self.assertEqual(job.evaluate(rows[:2], rollouts=1)["success"]["value"], 0.5)
         self.assertRaisesRegex(JobError, "no tasks of its own", job.batch, 1)
 
+    def test_a_mixture_needs_no_tasks_for_the_trainers_rows(self):
+        for name, value in ("a", 1), ("b", 2):
+            (self.dir / f"{name}.py").write_text(f"def score(response):\n    return {value}\n")
+        (self.dir / "own.jsonl").write_text('{"prompt": "1?"}')
+        rows = [{"prompt": "2?"}, {"prompt": "3?"}]
+        for own, lacking in ("", "a, b"), (", tasks: own.jsonl", "b"):
+            (self.dir / "job.yaml").write_text(
+                f"mix: [{{name: a, reward: a.py{own}}}, {{name: b, reward: b.py}}]\n"
+                "policy: tinylm\nagent: {max_tokens: 2}\n"
+            )
+            job = self.job("tasks.count=0", path=self.dir / "job.yaml", replace=True)
+            self.assertEqual([job.play(rows, source=name).metrics["reward/mean"] for name in "bab"], [2, 1, 2])
+            self.assertEqual(job.evaluate(rows, source="a", rollouts=1)["success"]["value"], 1)
+            job.load_state_dict(job.state_dict())
+            self.assertRaisesRegex(JobError, f"no tasks of their own: {lacking}\\.", job.batch, 1)
+            job.close()
+
     def test_rows_of_pandas_reach_the_reward(self):
         (self.dir / "score.py").write_text("def score(response, day=None):\n    return int(day[:4]) if day else -1\n")
         (self.dir / "job.yaml").write_text("reward: score.py\npolicy: tinylm\nagent: {max_tokens: 1}\n")

@@ -7,6 +7,7 @@ import (
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/engine"
 	"focus/cmd/internal/engine/tally"
+	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/fault/blame"
@@ -155,6 +156,8 @@ type work struct {
 	Replies replies.Entries
 	// Memory is what earlier groups have left for the task's group.
 	Memory engine.Memory
+	// Opening is for a worker that has not opened the task's source yet.
+	Opening job.Opening
 }
 
 // delivery has a [result]. The answer is false if the owner takes nothing more from this member.

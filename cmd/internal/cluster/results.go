@@ -35,6 +35,7 @@ func (p *ownerRun) grantTask(ctx context.Context, c claim) (g grant, err error) 
 	})
 	if g.Verdict.plays() {
 		w.Memory = p.MemoryOf(w.Task)
+		w.Opening = p.job.OpeningOf(w.Task)
 		// With the replies of earlier plays, the worker does not ask the model for these turns again.
 		w.Replies = p.Log.Export(c.Key)
 		g.Work, err = p.queue.Pack(ctx, w)

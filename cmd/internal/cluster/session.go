@@ -195,7 +195,7 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 	// Tasks and their replies go back for a moment after the end.
 	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	t := newTasks(ctx, sending, s, c.Log)
+	t := newTasks(ctx, sending, s, j)
 	c.NeverScored = func(rollout.Task) bool { return t.failedBefore } // the engine asks before it takes the next task
 	c.Memory = t.memoryOf
 	f.helpers.Go(func() { s.end(f.followAll(ctx)) })

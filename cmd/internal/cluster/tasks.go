@@ -17,7 +17,8 @@ import (
 
 // tasks is the feed and the sink of a worker's engine.
 type tasks struct {
-	s *session
+	s   *session
+	job *workerJob
 	// playing ends with the session, and sending a moment later.
 	playing, sending context.Context
 	log              *replies.Log
@@ -38,9 +39,9 @@ type tasks struct {
 	takenIn map[rollout.TaskID]int
 }
 
-func newTasks(playing, sending context.Context, s *session, log *replies.Log) *tasks {
+func newTasks(playing, sending context.Context, s *session, j *workerJob) *tasks {
 	return &tasks{
-		s: s, playing: playing, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, extended: time.Now(),
+		s: s, job: j, playing: playing, sending: sending, log: j.Engine.Log, taker: queue.Taker{Queue: s.queue}, extended: time.Now(),
 		tickets: map[rollout.TaskID]queue.Ticket{}, memories: map[rollout.TaskID]engine.Memory{}, takenIn: map[rollout.TaskID]int{},
 	}
 }
@@ -75,6 +76,9 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 			t.s.getLoggedPictures(ctx, w.Replies.Pictures())
 			err = t.s.attachPictures(ctx, w.Task)
 		}
+		if err == nil && v.plays() {
+			err = t.openSource(w)
+		}
 		switch {
 		case err != nil:
 			t.Done(key, engine.ErrDropped)
@@ -93,6 +97,15 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 		}
 	}
 	return rollout.Task{}, err
+}
+
+// openSource opens the source of a task, unless it is open. A worker that cannot do so leaves the job.
+func (t *tasks) openSource(w work) error {
+	err := t.job.OpenFor(t.playing, w.Task, w.Opening)
+	if err != nil {
+		t.s.end(err)
+	}
+	return err
 }
 
 // memoryOf is [engine.Config.Memory].

@@ -87,6 +87,10 @@ type workResult struct {
 // admit starts the search of a task.
 func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) {
 	from := e.sources[task.Source]
+	if !from.hasBegun {
+		from.can = from.Player.Abilities()
+		from.hasBegun = true
+	}
 	s, err := search.New(search.NewTree(e.Seed.Tree(task), task), e.Strategy, search.Config{Seed: string(e.Seed), Bound: from.Bound})
 	e.gaveUp = cmp.Or(e.gaveUp, err)
 	if e.gaveUp != nil || e.stopped() {

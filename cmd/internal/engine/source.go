@@ -99,9 +99,11 @@ func (s *Source) Bound(from *search.Node, p search.Pick) search.Cost {
 // source is a [Source] together with its state while the engine runs: its breaker, its sessions and its rewards so far.
 type source struct {
 	*Source
-	can     Abilities
-	scorer  rewardScorer
-	breaker *Breaker[*openGroup]
+	// can is read at the first task, which sets hasBegun. Until then, a source may still wait for its player.
+	can      Abilities
+	hasBegun bool
+	scorer   rewardScorer
+	breaker  *Breaker[*openGroup]
 	// lane lets fewer rollouts play at once when the host runs short of resources, or when rollouts make
 	// each other fail.
 	lane     throttle.Lane
@@ -122,7 +124,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 		names[name] = r.Scored > r.AsZero
 	}
 	out := &source{
-		Source: s, can: s.Player.Abilities(), workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
+		Source: s, workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
 		scorer:  rewardScorer{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*openGroup](c.GiveUp, before),
 

@@ -74,10 +74,10 @@ func (p *Plan) Driven() bool {
 
 func (Trainer) mayChangeOnResume(key string) bool { return freeWhenDriven.MatchString(key) }
 
-// tasks returns the tasks of a source. The list is empty if the job names no tasks, because the trainer then brings all
-// rows.
+// tasks returns the tasks of a source. The list is empty if the source names no tasks, because the trainer then brings
+// its rows.
 func (Trainer) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) {
-	if t := p.Config.Tasks; p.Source == "" && t.Path == nil && t.Count == 0 && e.Abilities().List == nil {
+	if t := p.Config.Tasks; t.Path == nil && t.Count == 0 && e.Abilities().List == nil {
 		return taskList{}, nil
 	}
 	return p.tasks(ctx, e)
@@ -220,7 +220,7 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 		s.rowsFromTrainer++
 	}
 	if s.Player == nil {
-		return tasks, d.openForRows(ctx, s, read)
+		return tasks, d.openForRows(ctx, s, read, read[0])
 	}
 	// The agent loop was built for rows without tools, so it would not show the model the tools that these rows
 	// declare.
@@ -241,20 +241,6 @@ func distinctRows(rows []json.RawMessage) (distinct []json.RawMessage, place map
 		}
 	}
 	return distinct, place
-}
-
-// openForRows opens the player of a source that has no tasks of its own, once the trainer has passed the first rows.
-func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error {
-	s.Tasks = rows
-	s.first = rows[0]
-	if err := d.checker.checkStrategy(s); err != nil {
-		return err
-	}
-	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Sandboxes: &d.sandboxes, Context: ctx, Notice: d.Plan.Warnings.Beside(nil)})
-	if err != nil {
-		s.Player = nil // the next rows try again
-	}
-	return err
 }
 
 // readRows reads and checks all tasks of a file of rows from a trainer, with the settings of this source. origins has

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"focus/cmd/internal/engine"
@@ -42,6 +43,8 @@ type Live struct {
 	store    runStore
 	kept     keptWarnings
 	closers  closers
+	// opening is held while a source is opened for the first rows of a trainer.
+	opening sync.Mutex
 
 	python *python.Host
 	// methods is the state that the user's context managers, searches, estimators and value models in Python share.

@@ -23,7 +23,8 @@ import (
 type Part struct {
 	Batch
 	RunID rollout.RunID
-	// Sources has one task of each source, which replaces the dataset while the worker opens the job.
+	// Sources has one task of each source, which replaces the dataset while the worker opens the job. It lacks the
+	// sources that still wait for rows from a trainer; see [Live.OpenFor].
 	Sources map[string]firstTask
 	// RootWeights are the weights that the coordinator has fixed for the trees of each source, so that all workers
 	// weigh their trees alike.
@@ -63,12 +64,16 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 
 // Part describes the job for its workers. The caller fills in Machine and the paths of the worker's copies.
 func (l *Live) Part() (a Part, err error) {
+	l.opening.Lock()
+	defer l.opening.Unlock()
 	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Model.Policy)}
 	a.RootWeights = l.Sources.rootWeights(l.Plan.rootWeights)
 	a.OtherLimits = l.store.otherLimits()
 	a.Unchecked = l.sandboxes.Unchecked()
 	for _, s := range l.Sources {
-		a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}
+		if s.Player != nil {
+			a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}
+		}
 	}
 	a.Teachers, err = json.Marshal(l.teachers.described)
 	if err != nil {
@@ -103,17 +108,24 @@ func (a Part) prepare(l *Live) {
 }
 
 func (a Part) tasks(_ context.Context, p *Plan, _ env.Env) (TaskSet, error) {
-	return a.Sources[p.Source], nil
+	if first, ok := a.Sources[p.Source]; ok {
+		return first, nil
+	}
+	return taskList{}, nil
 }
 
-// checkFirst lets the environment of a worker check the first task, as the coordinator's environment did. Only the
-// coordinator checks the other rows.
 func (a Part) checkFirst(ctx context.Context, s *Source) error {
 	s.first = a.Sources[s.Plan.Source].First
+	return s.checkOnWorker(ctx, s.first)
+}
+
+// checkOnWorker lets the environment of a worker check the first task, as the coordinator's environment did. Only the
+// coordinator checks the other rows.
+func (s *Source) checkOnWorker(ctx context.Context, first rollout.Task) error {
 	can := s.Env.Abilities()
 	makesTasks := s.Plan.Config.Tasks.Path == nil && (can.Task != nil || can.List != nil)
 	if can.CheckTask != nil && (!makesTasks || can.WritesPrompt) {
-		return can.CheckTask(ctx, s.first)
+		return can.CheckTask(ctx, first)
 	}
 	return nil
 }

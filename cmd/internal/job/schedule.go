@@ -13,6 +13,8 @@ import (
 type Schedule struct {
 	// Planned is the number of tasks that the job plays, in all epochs.
 	Planned int
+	// WithoutTasks names the sources of a mixture that have no tasks of their own. With any of them, Planned is 0.
+	WithoutTasks []string
 
 	plan      *Plan
 	sources   Sources
@@ -24,6 +26,11 @@ type Schedule struct {
 // newSchedule returns the schedule of sources whose tasks are open. It refuses a job with too many tasks.
 func newSchedule(p *Plan, sources Sources, algorithm *Algorithm) (_ *Schedule, err error) {
 	sc := &Schedule{plan: p, sources: sources, algorithm: algorithm}
+	for _, s := range sources {
+		if s.Plan.Source != "" && s.Tasks.Len() == 0 {
+			sc.WithoutTasks = append(sc.WithoutTasks, s.Plan.Source)
+		}
+	}
 	sc.Planned, err = sc.countTasks()
 	return sc, err
 }
@@ -55,6 +62,9 @@ func (sc *Schedule) Order() *order.Order {
 func (sc *Schedule) countTasks() (int, error) {
 	n := 0
 	for _, s := range sc.sources {
+		if s.Tasks.Len() == 0 {
+			return 0, nil // the trainer brings its rows, and an order of the other sources would leave it out unseen
+		}
 		n += s.Tasks.Len() * s.Plan.Config.Tasks.epochs()
 	}
 	if c := sc.plan.Config; len(c.Mix) > 0 && c.Tasks.Count != 0 {
@@ -94,7 +104,7 @@ func (sc *Schedule) mostRollouts() int {
 // unreachedTasksWarning returns a warning if a mixture ends before it has played all tasks of its sources. Otherwise
 // the result is empty.
 func (sc *Schedule) unreachedTasksWarning() string {
-	if c := sc.plan.Config; len(c.Mix) == 0 || c.Tasks.Count > 0 {
+	if c := sc.plan.Config; len(c.Mix) == 0 || c.Tasks.Count > 0 || sc.Planned == 0 {
 		return ""
 	}
 	var short []string

@@ -28,7 +28,7 @@ type outcome struct {
 // newSchedule returns a schedule at the first task of the job.
 func (s *Session) newSchedule() *schedule {
 	ends := afterPlanned
-	if c := s.run.Plan.Config; len(c.Mix) > 0 && c.Tasks.Count == 0 {
+	if c := s.run.Plan.Config; len(c.Mix) > 0 && c.Tasks.Count == 0 && s.run.Schedule.Planned > 0 {
 		ends = afterEpochs
 	}
 	at := &schedule{maxStaleness: s.cfg.MaxStaleness, starts: starts.Known{}.Clone(), supply: newSupply(s.run.Schedule.Order(), s.run.Schedule.Planned, ends)}

@@ -286,8 +286,7 @@ class TRLPluginTest(PluginTest):
         self.assertEqual(tasks("train-3", 1), whole)
 
     def test_rows_choose_their_source_of_a_mixture(self):
-        (self.dir / "own.jsonl").write_text(json.dumps(TASKS[3]))
-        sources = [{"name": name, "tasks": str(self.dir / "own.jsonl")} for name in ("numbers", "other")]
+        sources = [{"name": "numbers"}, {"name": "other"}]
         self.trainer(
             set=[f"mix={json.dumps(sources)}"],
             tasks=[TASKS[0], TASKS[1] | {"data_source": "other"}],

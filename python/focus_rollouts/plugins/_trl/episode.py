@@ -34,10 +34,7 @@ class Episode:
         self.done = False
         self._borrowed = False
 
-    def reset(self, place: int | None = None) -> Any:
-        # The job's check at the start resets with the placeholder task that each source of a mixture must have.
-        if place is None:
-            return None
+    def reset(self, place: int) -> Any:
         self._generation = type(self)._current()
         self._source = self._generation.source(place)
         self.prompt = self._generation.prompt(place)

@@ -82,9 +82,7 @@ class Script:
             if name is None:
                 keys["env"] = env
             else:
-                keys.setdefault("mix", []).append(
-                    {"name": name, "env": env, "tasks": [{"prompt": "The trainer brings the tasks."}]}
-                )
+                keys.setdefault("mix", []).append({"name": name, "env": env})
         return keys
 
     def _reward(self) -> Any:

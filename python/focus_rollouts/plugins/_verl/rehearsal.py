@@ -21,7 +21,7 @@ def rehearse(player: Player, keys: Mapping[str, object], tasks: str, program: Pa
     """Prints the report of `focus doctor`, and raises `JobError` if a check has failed. The servers keep their
     weights.
 
-    tasks: a file with the trainer's tasks. It is not used for a mixture, whose sources have their own tasks.
+    tasks: a file with the trainer's tasks. It is not used for a mixture, which is rehearsed only if its sources have tasks.
     """
     file = player.file
     given = {} if file.mixed else {"tasks.path": os.path.abspath(os.path.expanduser(tasks))}
