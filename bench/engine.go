@@ -16,7 +16,7 @@ import (
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"
-	"focus/policy/vllm"
+	"focus/policy/server"
 	"focus/rollout"
 )
 
@@ -41,7 +41,7 @@ type EngineConfig struct {
 // as in the middle of a long rollout. Call Turns from one goroutine at a time.
 type Engine struct {
 	cfg    EngineConfig
-	policy *vllm.Policy
+	policy *server.Policy
 	log    *replies.Log
 	agent  *agent.Agent
 	from   rollout.State
@@ -56,9 +56,10 @@ func NewEngine(ctx context.Context, c EngineConfig) (*Engine, error) {
 	if c.MaxTokens == 0 {
 		c.MaxTokens = 32
 	}
-	vc := vllm.Defaults()
+	vc := server.Defaults()
 	vc.URL, vc.Model, vc.Tokenizer, vc.Connections = c.URL, c.Model, "bytes", c.Concurrency
-	pol, err := vllm.New(vc, scripted.NewChat())
+	vc.Dialect = "vllm"
+	pol, err := server.New(vc, scripted.NewChat())
 	if err != nil {
 		return nil, fmt.Errorf("bench engine: %w", err)
 	}

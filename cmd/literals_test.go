@@ -34,7 +34,6 @@ import (
 	"focus/policy/scripted"
 	"focus/policy/server"
 	"focus/policy/tinylm"
-	"focus/policy/vllm" //nolint:staticcheck // a released type
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -110,7 +109,6 @@ func literals() []literal {
 		{pointer: &server.Policy{}, refusal: "server.Open"},
 		{pointer: &openai.Policy{}, refusal: "openai.Open"},
 		{pointer: &tinylm.Policy{}, refusal: "tinylm.NewPolicy"},
-		{pointer: &vllm.Policy{}, refusal: "vllm.Open"},
 
 		{pointer: &env.ToolEnv[int]{}, refusal: "env.NewToolEnv"},
 		{pointer: &calculator.Family{}, refusal: "calculator.New"},

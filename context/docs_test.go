@@ -72,7 +72,7 @@ func TestEveryReferenceEntryHasATest(t *testing.T) {
 // and the names of their tests.
 func declared(t *testing.T) (names, tests map[string]bool) {
 	names, tests = map[string]bool{"YAML": true}, map[string]bool{}
-	for _, dir := range []string{".", "../agent", "../env", "../rollout", "../cmd", "../cmd/internal/job/kinds", "../cmd/internal/e2e/jobs", "../context/internal/summary", "../policy/vllm"} {
+	for _, dir := range []string{".", "../agent", "../env", "../rollout", "../cmd", "../cmd/internal/job/kinds", "../cmd/internal/e2e/jobs", "../context/internal/summary", "../policy/server"} {
 		files, err := filepath.Glob(dir + "/*.go")
 		require.NoError(t, err)
 		for _, file := range files {

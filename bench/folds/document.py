@@ -59,7 +59,7 @@ def fake_policy() -> Iterator[str]:
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
         assert server.stdout
         try:
-            yield json.dumps({"kind": "vllm", "url": server.stdout.readline().strip(), "tokenizer": TOKENIZER})
+            yield json.dumps({"kind": "server", "url": server.stdout.readline().strip(), "tokenizer": TOKENIZER})
         finally:
             server.terminate()
 

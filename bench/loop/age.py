@@ -49,7 +49,7 @@ def make_run(folder: Path, rollouts: int) -> Path:
         keys = {
             "tasks": str(tasks),
             "reward": "number",
-            "policy": {"kind": "vllm", "url": url, "tokenizer": str(MODEL)},
+            "policy": {"kind": "server", "url": url, "tokenizer": str(MODEL)},
             "search": {"size": GROUP},
             "run": {"concurrency": 64},
             "output": {"shard_mib": 1},

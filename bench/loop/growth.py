@@ -44,7 +44,7 @@ def run(url: str, **keys: Any) -> tuple[float, float, dict[str, Any]]:
     """Returns the CPU seconds of focus and its worker, the peak MB of the larger one, and the summary."""
     job = {
         "tasks": "tasks.jsonl",
-        "policy": {"kind": "vllm", "url": url, "tokenizer": str(MODEL)},
+        "policy": {"kind": "server", "url": url, "tokenizer": str(MODEL)},
         "search": {"path": "own.py", "name": "search"},
         "python": {"workers": 1},
         **keys,

@@ -41,7 +41,7 @@ def tasks_of(numbers: range) -> list[dict[str, Any]]:
 def measure(url: str, args: argparse.Namespace, out: Path) -> tuple[float, str]:
     """Returns the CPU seconds of this process for a turn, and the digest of the run."""
     with Job(
-        policy={"kind": "vllm", "url": url, "tokenizer": args.tokenizer},
+        policy={"kind": "server", "url": url, "tokenizer": args.tokenizer},
         env=code_of("env", args.objects),
         context={"path": code_of("context", args.objects)},
         search={"path": code_of("search", args.objects), "budget": {"leaves": 8}},

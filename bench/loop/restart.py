@@ -25,7 +25,7 @@ def write_job(out: Path, url: str) -> Path:
     keys = {
         "tasks": {"path": str(tasks), "epochs": 1000},
         "reward": "number",
-        "policy": {"kind": "vllm", "url": url, "tokenizer": str(MODEL)},
+        "policy": {"kind": "server", "url": url, "tokenizer": str(MODEL)},
         "search": {"size": GROUP},
         "run": {"concurrency": 64},
         "output": {"shard_mib": 1},

@@ -20,7 +20,6 @@ VERSION_FILES = [
     "cmd/internal/job/version.go",
     "python/focus_rollouts/__init__.py",
     "python/pyproject.toml",
-    "dataset/python/pyproject.toml",
 ]
 # These settings say where Go finds modules and keeps its caches. They do not change the program, because go.sum pins each module.
 KEPT_GO_SETTINGS = [

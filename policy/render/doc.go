@@ -40,9 +40,4 @@
 // gives the same ids as the template of the embedded model, but faster. To make a bridge,
 // a Template renders a short conversation with the same kinds of messages. If the
 // template numbers its calls, it renders the whole conversation.
-//
-// [Served] lets a vLLM or a llama-server render, for models whose template you do not
-// have.
-//
-// The package does not sample, and it does not parse replies.
 package render

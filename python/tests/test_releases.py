@@ -77,10 +77,6 @@ class ReleasesTest(unittest.TestCase):
         settings = tomllib.loads((root / "pyproject.toml").read_text())
         self.assertCountEqual(settings["tool"]["setuptools"]["packages"], folders)
 
-    def test_the_released_folder_has_the_same_settings(self):
-        copy = (REPOSITORY / "dataset/python/pyproject.toml").read_text()
-        self.assertEqual(copy, (REPOSITORY / "python/pyproject.toml").read_text(), "run .ci/generate")
-
     def test_each_import_is_declared(self):
         imported = set()
         for path in (REPOSITORY / "python/focus_rollouts").rglob("*.py"):

@@ -165,7 +165,7 @@ var keysOrder = []string{
 
 // advancedKeys has patterns of headings, and of keys as HEADING/KEY. A key below an advanced one needs no pattern.
 var advancedKeys = []string{
-	"policy: `server`/echo_*", "policy: `server`/backoff*", "policy: `server`/cache_salt", "policy: `local`/engine", "policy: `vllm`",
+	"policy: `server`/echo_*", "policy: `server`/backoff*", "policy: `server`/cache_salt", "policy: `local`/engine",
 	"output/output.batch_*", "output/output.shard_mib",
 	"env: `calculator`", "env: `countdown`", "env: `notes`", // the toy environments of the embedded model
 	"search/branch_points", "search/gate", "search/order", "search/proposal", "value: `http`",
@@ -182,15 +182,13 @@ var keysNotes = map[string]string{
 
 // kindTexts replace what the registry says of a kind. An empty text hides the kind.
 var kindTexts = map[string]string{
-	"policy: `vllm`": "an older form of `server`, for one vLLM server. Write `server` in a new job",
 	// Each policy is registered as a teacher too, but a chat API or llama-server gives no logprobs of a prompt.
 	"teacher: `openai`": "",
 	"teacher: `server`": "one or more replicas of vLLM or SGLang",
-	"teacher: `vllm`":   "an older form of `server`",
 }
 
 // firstNames has the kind for which a name is the second one. Only that kind lists the keys.
-var firstNames = map[string]string{"tinylm": "local"}
+var firstNames = map[string]string{"tinylm": "local", "vllm": "server"}
 
 // kindNotes follow the kinds of a section.
 var kindNotes = map[string]string{

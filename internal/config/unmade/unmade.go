@@ -21,7 +21,6 @@ var constructors = map[string]string{
 	"focus/policy/scripted.Policy": "scripted.New",
 	"focus/policy/server.Policy":   "server.Open",
 	"focus/policy/tinylm.Policy":   "tinylm.NewPolicy",
-	"focus/policy/vllm.Policy":     "vllm.Open",
 }
 
 // Check returns an error with the name of the constructor, if part is such a literal or a nil pointer to one.

@@ -172,7 +172,7 @@ func (r *reply) ending(o *Request, ids []rollout.TokenID) (rollout.Finish, rollo
 	}
 	switch finish := rollout.Finish(r.finish); {
 	case (finish == rollout.FinishLength || finish == rollout.FinishAbort) && n > 0 && slices.Contains(o.Sampling.StopIDs, ids[n-1]):
-		// vLLM before 0.12 looks at the length first.
+		// The model has ended its reply. SGLang looks at an abort first, and SGLang 0.5 also at the length.
 		return rollout.FinishStop, ids[n-1], nil
 	case finish == rollout.FinishAbort:
 		return finish, -1, nil

@@ -8,7 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/minio/minlz"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"focus/cmd/internal/cluster/internal/exact"
@@ -34,17 +34,15 @@ var errDamaged = errors.New("the queue has lost a part of the message")
 // Pack stores a value. Call [Queue.Drop] when it was read.
 func (q *Queue) Pack(ctx context.Context, value any) (Parcel, error) {
 	p := &packer{ctx: ctx, q: q, Parcel: Parcel{ID: rand.Text()}}
-	if err := exact.Write(p, value); err != nil {
+	err := exact.Write(p, value)
+	if err == nil {
+		err = p.compress()
+	}
+	if err != nil {
 		q.Drop(ctx, p.Parcel)
 		return Parcel{}, err
 	}
-	p.Last = compress(p.Last, p.open)
 	return p.Parcel, nil
-}
-
-// compress writes S2, which the workers of earlier releases read. Its successor has another format.
-func compress(buffer, data []byte) []byte {
-	return s2.Encode(buffer, data) //nolint:staticcheck // see above
 }
 
 type packer struct {
@@ -52,6 +50,13 @@ type packer struct {
 	ctx  context.Context
 	q    *Queue
 	open []byte
+}
+
+// compress moves the open chunk to Last.
+func (p *packer) compress() (err error) {
+	p.Last, err = minlz.Encode(p.Last, p.open, minlz.LevelFastest)
+	p.open = p.open[:0]
+	return err
 }
 
 func (p *packer) Write(b []byte) (int, error) {
@@ -62,8 +67,9 @@ func (p *packer) Write(b []byte) (int, error) {
 		if len(rest) == 0 {
 			break
 		}
-		p.Last = compress(p.Last, p.open)
-		p.open = p.open[:0]
+		if err := p.compress(); err != nil {
+			return 0, err
+		}
 		stored, err := p.q.js.Publish(p.ctx, p.q.subject(parcels, p.ID), p.Last)
 		if err != nil {
 			return 0, err
@@ -132,7 +138,7 @@ func (u *unpacker) fill() (err error) {
 		packed = u.left.Last
 		u.left.Last = nil
 	}
-	u.buffer, err = s2.Decode(u.buffer, packed)
+	u.buffer, err = minlz.Decode(u.buffer, packed)
 	u.left.Size -= len(u.buffer)
 	u.open.Reset(u.buffer)
 	return err

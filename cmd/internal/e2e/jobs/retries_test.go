@@ -23,7 +23,7 @@ import (
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/testkit/slowtest"
-	"focus/policy/vllm"
+	"focus/policy/server"
 	"focus/rollout"
 )
 
@@ -36,7 +36,7 @@ func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(text), "focus sends one request to a model's server at most 9 times.")
 	require.Contains(t, string(text), "If the environment of a rollout breaks, the job runs the rollout again, at most 3 times in all.")
-	require.Equal(t, 8, vllm.Defaults().Retries)
+	require.Equal(t, 8, server.Defaults().Retries)
 
 	target, err := url.Parse(served(t))
 	require.NoError(t, err)

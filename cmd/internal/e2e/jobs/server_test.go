@@ -20,9 +20,9 @@ import (
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/policytest"
+	"focus/policy/server"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
-	"focus/policy/vllm"
 	"focus/rollout"
 )
 
@@ -63,9 +63,9 @@ func TestServedPolicyConforms(t *testing.T) {
 	slowtest.Mark(t)
 	url := served(t)
 	policytest.Run(t, func(t *testing.T) policy.Policy {
-		c := vllm.Defaults()
+		c := server.Defaults()
 		c.URL, c.Tokenizer = url, modelDir
-		p, err := vllm.Open(c)
+		p, err := server.Open(t.Context(), c)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, p.Close()) })
 		require.NoError(t, p.Probe(t.Context()))
@@ -76,9 +76,9 @@ func TestServedPolicyConforms(t *testing.T) {
 // At temperature 0, one request for n tokens gives the same tokens and logprobs as one for k
 // and a second one for n-k.
 func TestServedRepliesMaySplit(t *testing.T) {
-	c := vllm.Defaults()
+	c := server.Defaults()
 	c.URL, c.Tokenizer = served(t), modelDir
-	p, err := vllm.Open(c)
+	p, err := server.Open(t.Context(), c)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, p.Close()) }()
 	require.NoError(t, p.Probe(t.Context()))

@@ -16,7 +16,6 @@ import (
 	"focus/policy"
 	"focus/policy/server"
 	"focus/policy/tinylm"
-	"focus/policy/vllm"
 )
 
 func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
@@ -34,15 +33,6 @@ func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
 	}
 	d.Model.Found(job.Model{Folder: p.Folder()})
 	return p, nil
-}
-
-// openVLLM finds the folder of the served model and opens the policy.
-func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {
-	if c.Folder, err = hub.Tokenizer(d.Context, cmp.Or(d.Model.Known(), c.Tokenizer), d.Notice); err != nil {
-		return nil, fmt.Errorf("tokenizer: %w", err)
-	}
-	d.Model.Found(job.Model{Folder: c.Folder})
-	return vllm.Open(c)
 }
 
 // openLocal finds the folder of the checkpoint, if the configuration names one, and opens the

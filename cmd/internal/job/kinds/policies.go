@@ -6,7 +6,6 @@ import (
 	"focus/policy/openai"
 	"focus/policy/server"
 	"focus/policy/tinylm"
-	"focus/policy/vllm"
 )
 
 // registerPolicies adds the models that come with focus.
@@ -23,12 +22,7 @@ func registerPolicies(r *job.Registry) {
 		Faster:  tally.Change("add replicas to", "policy.urls", ""),
 		Service: true,
 	}, server.Defaults(), openServer)
-
-	job.RegisterPolicy(r, job.Kind{
-		Name: "vllm", Doc: "one vLLM server; deprecated, use the kind server",
-		Faster:  tally.Change("add replicas with `policy.kind: server` and", "policy.urls", ""),
-		Service: true,
-	}, vllm.Defaults(), openVLLM)
+	job.RegisterSecondPolicyName(r, "vllm", "another name for the kind server, with the same keys", "server")
 
 	job.RegisterPolicy(r, job.Kind{
 		Name: "openai", Doc: "any OpenAI-compatible chat API, for evaluation; its rollouts cannot be trained on",

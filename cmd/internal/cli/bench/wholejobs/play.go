@@ -14,6 +14,9 @@ import (
 	"focus/cmd/internal/job/rundir"
 )
 
+// connections is the most requests that focus and the raw client have open at once.
+const connections = 512
+
 // command returns the environment and the measurements that all players have.
 func (r *runner) command() harness.Command {
 	return harness.Command{
@@ -30,13 +33,12 @@ func (r *runner) playFocus(ctx context.Context, w workload, url string) (one run
 	if err := r.harness.WriteTasks(w.tasks, w.taskRow); err != nil {
 		return one, err
 	}
-	kind := "vllm"
-	if w.name == screens {
-		kind = "server" // it takes the route that has pictures
-	}
 	keys := []string{
-		fmt.Sprintf("policy={kind: %s, url: %q, tokenizer: %q}", kind, url, w.model.dir),
+		fmt.Sprintf("policy={kind: server, url: %q, tokenizer: %q}", url, w.model.dir),
 		fmt.Sprint("run.concurrency=", w.concurrency),
+	}
+	if w.name != screens { // pictures need the other route
+		keys = append(keys, "policy.dialect=vllm", fmt.Sprint("policy.connections=", connections))
 	}
 	if w.maxTokens > 0 {
 		keys = append(keys, fmt.Sprint("agent.max_tokens=", w.maxTokens))

@@ -15,7 +15,6 @@ import (
 
 	"focus/bench"
 	"focus/cmd/internal/cli/bench/harness"
-	"focus/policy/vllm" //nolint:staticcheck // the raw client gets the connections of this kind
 )
 
 // recordRequests plays a few tasks and returns the requests that focus sent.
@@ -63,7 +62,7 @@ func (r *runner) recordRequests(ctx context.Context, w workload, server string) 
 
 // playRaw sends as many requests as focus did, from this process.
 func playRaw(ctx context.Context, server string, bodies [][]byte, focusRun run) (run, error) {
-	client, err := bench.NewRaw(bench.RawConfig{URL: server, Bodies: bodies, Concurrency: min(focusRun.Rollouts, vllm.Defaults().Connections)})
+	client, err := bench.NewRaw(bench.RawConfig{URL: server, Bodies: bodies, Concurrency: min(focusRun.Rollouts, connections)})
 	if err != nil {
 		return run{}, err
 	}
