@@ -28,7 +28,7 @@ var layers = [][]string{
 	{"python"},
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
-	{"context"},
+	{"context", "internal/fake"},
 	{"agent"},
 	{"bench"},
 	{"cmd/internal/engine"},

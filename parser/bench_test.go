@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 )
 
 // BenchmarkHermes parses replies of several kinds. MB/s is the speed in bytes of text.

@@ -14,7 +14,7 @@ import (
 
 	chat "focus/internal/turn/template"
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 	"focus/rollout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"focus/internal/testkit/parsecases"
 	"focus/internal/testkit/slowtest"
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 	"focus/rollout"
 )
 

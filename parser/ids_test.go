@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 )
 
 func TestCallIDs(t *testing.T) {

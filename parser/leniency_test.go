@@ -12,7 +12,7 @@ import (
 
 	"focus/internal/testkit/slowtest"
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 	"focus/rollout"
 )
 

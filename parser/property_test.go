@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 	"focus/rollout"
 )
 

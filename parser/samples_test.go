@@ -1,6 +1,6 @@
 package parser_test
 
-import "focus/parser/parsertest"
+import "focus/parser/internal/parsertest"
 
 // dialectSamples has, for each dialect, a reply of every status that is possible.
 var dialectSamples = map[string][]parsertest.Sample{

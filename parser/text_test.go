@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"focus/parser"
-	"focus/parser/parsertest"
+	"focus/parser/internal/parsertest"
 	"focus/rollout"
 )
 

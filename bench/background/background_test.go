@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/bench/fake"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/fake"
 	"focus/policy/scripted"
 	"focus/policy/server"
 	"focus/rollout"

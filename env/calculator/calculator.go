@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"focus/env"
-	"focus/env/arith"
+	"focus/env/internal/arith"
 	"focus/rollout"
 )
 

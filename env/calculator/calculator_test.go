@@ -9,10 +9,10 @@ import (
 	"pgregory.net/rapid"
 
 	"focus/env"
-	"focus/env/arith"
 	"focus/env/calculator"
 	"focus/env/envtest"
 	"focus/env/expert"
+	"focus/env/internal/arith"
 	"focus/rollout"
 )
 

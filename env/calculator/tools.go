@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"focus/env"
-	"focus/env/arith"
+	"focus/env/internal/arith"
 	"focus/rollout"
 )
 

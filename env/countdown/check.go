@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/env/arith"
+	"focus/env/internal/arith"
 )
 
 // ErrWrong is an answer that can be parsed but does not solve the problem.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"focus/env"
-	"focus/env/arith"
+	"focus/env/internal/arith"
 	"focus/rollout"
 )
 

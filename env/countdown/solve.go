@@ -1,6 +1,6 @@
 package countdown
 
-import "focus/env/arith"
+import "focus/env/internal/arith"
 
 // Solve returns the first solution in a fixed order, which begins with the
 // solutions that use the fewest numbers. Every intermediate value is a positive

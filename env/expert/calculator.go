@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"focus/env/arith"
+	"focus/env/internal/arith"
 	"focus/rollout"
 )
 

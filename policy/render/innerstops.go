@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"focus/policy"
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"focus/policy"
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 	"focus/rollout"
 )
 

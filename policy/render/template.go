@@ -15,7 +15,7 @@ import (
 
 	"focus/internal/fault/suggest"
 	"focus/policy"
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 	"focus/policy/tokenizer"
 	"focus/rollout"
 )

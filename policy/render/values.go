@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"focus/internal/turn/content"
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 	"focus/rollout"
 )
 

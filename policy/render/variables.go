@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"focus/policy"
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 )
 
 // formatVariable is the name under which templates read the schema of a reply.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 )
 
 // fixedAnswers answers some addresses, such as a/metrics, in place of the servers.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/internal/fault/blame"
 	"focus/internal/host/kvslot"
 	"focus/policy"

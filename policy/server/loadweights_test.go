@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 )
 
 // adminRoutes answers the routes that a fake server lacks.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	fakeserver "focus/bench/fake"
+	fakeserver "focus/internal/fake"
 	"focus/rollout"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/policy/scripted"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/internal/fault/blame"
 	"focus/internal/turn/picture/picturetest"
 	"focus/policy"

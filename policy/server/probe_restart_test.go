@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/policy"
 	"focus/policy/scripted"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/policy/scripted"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	fakeserver "focus/bench/fake"
+	fakeserver "focus/internal/fake"
 	"focus/policy/internal/dialect"
 )
 

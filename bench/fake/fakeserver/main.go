@@ -7,7 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 )
 
 func main() {

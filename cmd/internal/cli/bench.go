@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/bench"
-	"focus/bench/fake"
+	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/cli/bench/batches"
 	"focus/cmd/internal/cli/bench/harness"
 	"focus/cmd/internal/cli/bench/wholejobs"
+	"focus/internal/fake"
 )
 
 // fakeServer is the command that `focus bench` starts as its server.

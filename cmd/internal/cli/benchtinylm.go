@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/cli/bench/harness"
 	"focus/cmd/internal/job"
 	"focus/internal/testkit/measure"

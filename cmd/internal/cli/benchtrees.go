@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/bench/trees"
+	"focus/cmd/internal/cli/bench/trees"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
 	"focus/dataset"

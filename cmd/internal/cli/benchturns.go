@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
 	"focus/policy"

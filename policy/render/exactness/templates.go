@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 )
 
 // now is the date at which the reference answers were rendered.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
 	"focus/cmd/internal/cli/doctor"
+	"focus/internal/fake"
 	"focus/internal/turn/picture/picturetest"
 	"focus/policy/render"
 	"focus/policy/server"

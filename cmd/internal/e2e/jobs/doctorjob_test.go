@@ -20,10 +20,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/bench/fake"
 	"focus/cmd"
 	"focus/cmd/internal/cli"
 	"focus/cmd/internal/cli/doctor"
+	"focus/internal/fake"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"

@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
 	"focus/cmd"
 	"focus/cmd/internal/job"
 	"focus/env"
+	"focus/internal/fake"
 	"focus/internal/turn/picture/picturetest"
 	"focus/policy/render"
 	"focus/policy/tinylm"

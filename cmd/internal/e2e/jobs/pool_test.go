@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"focus/bench/fake"
 	"focus/cmd"
 	"focus/cmd/internal/job"
+	"focus/internal/fake"
 	"focus/internal/testkit/slowtest"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
 	"focus/cmd"
+	"focus/internal/fake"
 	"focus/internal/testkit/slowtest"
 )
 

@@ -20,12 +20,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/bench/fake"
 	"focus/cmd"
 	"focus/cmd/internal/cluster"
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
 	"focus/dataset"
+	"focus/internal/fake"
 	"focus/internal/testkit/slowtest"
 	"focus/internal/turn/picture"
 	"focus/internal/turn/picture/picturetest"

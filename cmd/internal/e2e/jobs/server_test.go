@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
 	"focus/cmd"
 	"focus/dataset"
+	"focus/internal/fake"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/policytest"

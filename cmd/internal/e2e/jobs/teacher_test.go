@@ -19,9 +19,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
 	"focus/cmd"
 	"focus/dataset"
+	"focus/internal/fake"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/server"
 	"focus/rollout"

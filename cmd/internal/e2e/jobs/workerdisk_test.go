@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
 	"focus/cmd/internal/job"
+	"focus/internal/fake"
 	"focus/internal/testkit/slowtest"
 	"focus/internal/turn/picture"
 	"focus/rollout"

@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"time"
 
-	"focus/bench/fake"
 	"focus/cmd/internal/job"
+	"focus/internal/fake"
 )
 
 // group is the number of rollouts of a task in a large run.

@@ -21,9 +21,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/bench/fake"
 	"focus/cmd/internal/e2e/seeded"
 	"focus/cmd/internal/job"
+	"focus/internal/fake"
 )
 
 var chance = seeded.New()

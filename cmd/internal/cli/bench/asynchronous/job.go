@@ -5,12 +5,12 @@ import (
 	"errors"
 	"os"
 
-	"focus/bench/fake"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/training"
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/config"
+	"focus/internal/fake"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/policy/server"

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/bench/fake"
 	"focus/cmd/internal/training"
+	"focus/internal/fake"
 	"focus/policy/server"
 	"focus/rollout"
 )

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"focus/bench/fake"
 	"focus/env"
+	"focus/internal/fake"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

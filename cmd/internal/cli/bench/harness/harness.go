@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/bench"
 	"focus/bench/jobs"
+	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/job"
 	"focus/policy/tinylm"
 )

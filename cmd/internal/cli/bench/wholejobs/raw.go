@@ -13,7 +13,7 @@ import (
 	"net/url"
 	"sync"
 
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/cli/bench/harness"
 )
 

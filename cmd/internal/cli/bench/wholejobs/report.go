@@ -1,7 +1,7 @@
 package wholejobs
 
 import (
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/cli/bench/harness"
 	"focus/internal/testkit/measure"
 )

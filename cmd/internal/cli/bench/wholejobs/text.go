@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 	"focus/internal/testkit/measure"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/cli/bench/harness"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"math"
 
-	"focus/bench/fake"
 	"focus/cmd/internal/cli/bench/harness"
+	"focus/internal/fake"
 )
 
 // Work is what a player did in one run.

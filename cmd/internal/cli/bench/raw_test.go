@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench"
-	"focus/bench/fake"
+	"focus/cmd/internal/cli/bench"
+	"focus/internal/fake"
 	"focus/rollout"
 )
 

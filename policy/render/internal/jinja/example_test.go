@@ -3,7 +3,7 @@ package jinja_test
 import (
 	"fmt"
 
-	"focus/policy/render/jinja"
+	"focus/policy/render/internal/jinja"
 )
 
 func Example() {

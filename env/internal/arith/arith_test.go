@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/env/arith"
+	"focus/env/internal/arith"
 )
 
 func TestParse(t *testing.T) {

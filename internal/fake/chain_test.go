@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/rollout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 )
 
 func report() bench.Report {

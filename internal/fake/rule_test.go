@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 )
 
 func newHTTP(tr *http.Transport) *http.Client { return &http.Client{Transport: tr} }

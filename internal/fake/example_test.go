@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/rollout"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"focus/bench"
-	"focus/bench/fake"
+	"focus/cmd/internal/cli/bench"
+	"focus/internal/fake"
 )
 
 // With serverFlag set, the test binary is the fake server of [TestProcess].

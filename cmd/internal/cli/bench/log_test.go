@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/bench"
+	"focus/cmd/internal/cli/bench"
 	"focus/policy/scripted"
 )
 

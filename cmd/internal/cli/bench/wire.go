@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/policy/scripted"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 	"focus/rollout"
 )
 

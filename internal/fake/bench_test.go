@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"testing"
 
-	"focus/bench/fake"
+	"focus/internal/fake"
 )
 
 // sink is a ResponseWriter that does almost nothing.
