@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/context/internal/summary"
 	"focus/internal/config/defaults"
 	"focus/rollout"
 )
@@ -96,11 +95,4 @@ func (c *Compaction) pinnedBefore(end int) (pinned []rollout.Message) {
 		}
 	}
 	return pinned
-}
-
-// OrderToolResults puts the results of each assistant message right after it, in call
-// order. Call it when a manager keeps only a part of a conversation. A missing result is
-// replaced by a note, and a result without its call is left out.
-func OrderToolResults(messages []rollout.Message) []rollout.Message {
-	return summary.OrderToolResults(messages)
 }

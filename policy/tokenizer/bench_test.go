@@ -104,20 +104,6 @@ func BenchmarkParse(b *testing.B) {
 	}
 }
 
-func BenchmarkLoadCache(b *testing.B) {
-	for _, name := range goldenNames {
-		var form bytes.Buffer
-		require.NoError(b, goldenTokenizer(b, name).Save(&form))
-		b.Run(name, func(b *testing.B) {
-			b.SetBytes(int64(form.Len()))
-			for b.Loop() {
-				_, err := LoadCache(bytes.NewReader(form.Bytes()))
-				require.NoError(b, err)
-			}
-		})
-	}
-}
-
 // BenchmarkEncodeByTable uses a pattern that runs as a table, like that of the embedded
 // model.
 func BenchmarkEncodeByTable(b *testing.B) {

@@ -28,8 +28,6 @@
 //	tool := `output with <|im_end|> in it`   // text that you cannot trust
 //	ids = tok.EncodeSpans(ids[:0], tool, []tokenizer.Span{{Start: 0, End: len(tool)}})
 //
-// LoadCached uses a cache file that loads in tens of milliseconds.
-//
 // The package supports only BPE: byte-level (Qwen, Llama 3, DeepSeek, gpt-oss,
 // Mistral-Nemo) and with byte fallback (Gemma, Llama 2, Mistral). It has no unigram,
 // WordPiece or word-level models, and no truncation, padding, post-processing or downloads.

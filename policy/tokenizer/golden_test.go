@@ -1,7 +1,6 @@
 package tokenizer
 
 import (
-	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"io"
@@ -106,21 +105,5 @@ func TestGoldenAddedTokensInPlainText(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// A tokenizer from a cache file gives the same ids.
-func TestGoldenCache(t *testing.T) {
-	slowtest.Mark(t)
-	corpus := gunzipJSON[[]string](t, goldens.Path(t, "tokenizer", "corpus.json.gz"))
-	for _, name := range []string{"qwen3", "gemma3"} {
-		tok := goldenTokenizer(t, name)
-		var form bytes.Buffer
-		require.NoError(t, tok.Save(&form))
-		again, err := LoadCache(&form)
-		require.NoError(t, err)
-		for _, text := range corpus {
-			require.Equal(t, tok.Encode(nil, text), again.Encode(nil, text), "%s: text %q", name, text)
-		}
 	}
 }

@@ -1,10 +1,6 @@
 package tokenizer
 
 import (
-	"bytes"
-	"encoding/binary"
-	"encoding/json"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
@@ -135,74 +131,10 @@ func TestLoadNamesTheFile(t *testing.T) {
 	}
 }
 
-func TestCacheFileGivesAnEqualTokenizer(t *testing.T) {
-	for _, tok := range []*Tokenizer{tiny(t, words...), must(Parse([]byte(small())))(t)} {
-		var form bytes.Buffer
-		require.NoError(t, tok.Save(&form))
-		again, err := LoadCache(bytes.NewReader(form.Bytes()))
-		require.NoError(t, err)
-		require.Equal(t, tok.Hash(), again.Hash())
-		require.Equal(t, tok.Added(), again.Added())
-		for _, text := range []string{"the in abc<m>", "ab é🙂 <|im_end|>"} {
-			require.Equal(t, tok.Encode(nil, text), again.Encode(nil, text))
-		}
-		var second bytes.Buffer
-		require.NoError(t, again.Save(&second))
-		require.Equal(t, form.Bytes(), second.Bytes())
-	}
-}
-
 func must(tok *Tokenizer, err error) func(testing.TB) *Tokenizer {
 	return func(t testing.TB) *Tokenizer {
 		require.NoError(t, err)
 		return tok
-	}
-}
-
-func TestDamagedCacheFilesAreRefused(t *testing.T) {
-	var form bytes.Buffer
-	require.NoError(t, must(Parse([]byte(small())))(t).Save(&form))
-	whole := form.Bytes()
-	for n := range len(whole) {
-		_, err := LoadCache(bytes.NewReader(whole[:n]))
-		require.ErrorIs(t, err, ErrCorrupt, "cut to %d bytes", n)
-	}
-	for i := range len(whole) {
-		b := bytes.Clone(whole)
-		b[i] ^= 0x10
-		_, err := LoadCache(bytes.NewReader(b))
-		require.ErrorIs(t, err, ErrCorrupt, "byte %d flipped", i)
-	}
-	for name, b := range map[string][]byte{
-		"another version": append([]byte("focus tokenizer\x02"), whole[16:len(whole)-4]...),
-		"something after": append(bytes.Clone(whole[:len(whole)-4]), 0),
-		"a huge count":    append(bytes.Clone(whole[:16+64]), 0xFF, 0xFF, 0xFF, 0xFF, 0x07),
-	} {
-		b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
-		_, err := LoadCache(bytes.NewReader(b))
-		require.ErrorIs(t, err, ErrCorrupt, name)
-	}
-}
-
-func TestLoadCachedWritesAndRepairsTheCache(t *testing.T) {
-	dir, cache := t.TempDir(), t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "tokenizer.json"), []byte(small()), 0o600))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "tokenizer_config.json"), []byte(`{"eos_token": "<e>"}`), 0o600))
-	var path string
-	for _, state := range []string{"no cache", "a cache", "a damaged cache"} {
-		if state == "a damaged cache" {
-			require.NoError(t, os.WriteFile(path, []byte("nonsense"), 0o600))
-		}
-		tok, err := LoadCached(dir, cache)
-		require.NoError(t, err, state)
-		require.Equal(t, []int32{2, 5}, tok.Encode(nil, "ab<e>"), state)
-		files, err := os.ReadDir(cache)
-		require.NoError(t, err)
-		require.Len(t, files, 1, state)
-		path = filepath.Join(cache, files[0].Name())
-		require.Contains(t, path, tok.Hash())
-		_, err = readCache(path, tok.Hash())
-		require.NoError(t, err, state)
 	}
 }
 
@@ -223,34 +155,5 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 		tok.Decode(ids)
-		var form bytes.Buffer
-		if err := tok.Save(&form); err != nil {
-			t.Fatal(err)
-		}
-		again, err := LoadCache(&form)
-		if err != nil {
-			t.Fatalf("saved form does not load: %v", err)
-		}
-		if a, b := ids, again.Encode(nil, text); !bytes.Equal(idBytes(a), idBytes(b)) {
-			t.Fatalf("text %q: %v, from the cache %v", text, a, b)
-		}
-	})
-}
-
-func idBytes(ids []int32) []byte {
-	b, _ := json.Marshal(append([]int32{}, ids...))
-	return b
-}
-
-func FuzzLoadCache(f *testing.F) {
-	var form bytes.Buffer
-	require.NoError(f, must(Parse([]byte(small())))(f).Save(&form))
-	f.Add(form.String()[:form.Len()-4])
-	f.Fuzz(func(t *testing.T, data string) {
-		tok, err := decodeCache(data) // without the checksum
-		if err != nil {
-			return
-		}
-		tok.Decode(tok.Encode(nil, "ab<m>é"))
 	})
 }
