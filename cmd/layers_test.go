@@ -99,11 +99,12 @@ func inBackticks(text string) (words []string) {
 
 // goPackage is what go list says about a package.
 type goPackage struct {
-	ImportPath                         string
+	ImportPath, Name                   string
+	GoFiles                            []string
 	Imports, TestImports, XTestImports []string
 }
 
-var goList = sync.OnceValues(exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", "../...").Output)
+var goList = sync.OnceValues(exec.Command("go", "list", "-json=ImportPath,Name,GoFiles,Imports,TestImports,XTestImports", "../...").Output)
 
 // packages returns the packages of the module by their folders.
 func packages(t *testing.T) map[string]goPackage {

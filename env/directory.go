@@ -114,7 +114,7 @@ func (d *Directory) Read(name string) ([]byte, error) {
 		return nil, refusalOf(name, err)
 	}
 	if !st.Mode().IsRegular() || st.Size() > int64(d.cfg.MaxBytes) {
-		return nil, &Refusal{CauseBadName, fmt.Sprintf("%q is not a file that can be read", cutUTF8(name, 64))}
+		return nil, &Refusal{causeBadName, fmt.Sprintf("%q is not a file that can be read", cutUTF8(name, 64))}
 	}
 	b, err := d.root.ReadFile(filepath.FromSlash(name))
 	return b, refusalOf(name, err)
@@ -132,7 +132,7 @@ func (d *Directory) Write(name string, content []byte) error {
 	}
 	local := filepath.FromSlash(name)
 	if st, err := d.root.Stat(local); err == nil && !st.Mode().IsRegular() {
-		return &Refusal{CauseBadName, fmt.Sprintf("%q is not a file", cutUTF8(name, 64))}
+		return &Refusal{causeBadName, fmt.Sprintf("%q is not a file", cutUTF8(name, 64))}
 	}
 	if above := path.Dir(name); above != "." {
 		if err := d.root.MkdirAll(filepath.FromSlash(above), 0o755); err != nil {
@@ -164,7 +164,7 @@ func (d *Directory) fits(name string, size int) error {
 		return fmt.Errorf("measure workspace: %w", err)
 	}
 	if bytes > int64(d.cfg.MaxBytes) || files > d.cfg.MaxFiles {
-		return &Refusal{CauseFull, fmt.Sprintf("full: %d bytes in %d files is the limit", d.cfg.MaxBytes, d.cfg.MaxFiles)}
+		return &Refusal{causeFull, fmt.Sprintf("full: %d bytes in %d files is the limit", d.cfg.MaxBytes, d.cfg.MaxFiles)}
 	}
 	return nil
 }
@@ -211,7 +211,7 @@ func (d *Directory) checkName(name string) error {
 		return errClosed
 	}
 	if len(name) > maxName || !utf8.ValidString(name) || !fs.ValidPath(name) || name == "." || !filepath.IsLocal(filepath.FromSlash(name)) {
-		return &Refusal{CauseBadName, fmt.Sprintf("%q is not a path in the workspace", cutUTF8(ValidUTF8(name), 64))}
+		return &Refusal{causeBadName, fmt.Sprintf("%q is not a path in the workspace", cutUTF8(ValidUTF8(name), 64))}
 	}
 	return nil
 }
@@ -228,7 +228,7 @@ func refusalOf(name string, err error) error {
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return &Refusal{CauseNotFound, fmt.Sprintf("no file %q", cutUTF8(name, 64))}
+		return &Refusal{causeNotFound, fmt.Sprintf("no file %q", cutUTF8(name, 64))}
 	}
-	return &Refusal{CauseBadName, fmt.Sprintf("%q cannot be used", cutUTF8(name, 64))}
+	return &Refusal{causeBadName, fmt.Sprintf("%q cannot be used", cutUTF8(name, 64))}
 }

@@ -97,7 +97,7 @@ func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit t
 	refusal, refused := errors.AsType[*Refusal](r.err)
 	switch {
 	case r.panicked:
-		s.cause, s.text, s.detail = CauseToolPanic, s.call.Name+" crashed on these arguments", r.err.Error()
+		s.cause, s.text, s.detail = causeToolPanic, s.call.Name+" crashed on these arguments", r.err.Error()
 		e.warnOfPanic(ctx, s.call.Name, r.err)
 	case r.err == nil && len(r.effect.Content().Pictures) > picture.MaxInRollout:
 		return &ToolError{Tool: s.call.Name, Err: picture.ErrTooMany}

@@ -67,7 +67,7 @@ func (m *Memory) Read(name string) ([]byte, error) {
 	}
 	v, ok := m.items[name]
 	if !ok {
-		return nil, &Refusal{CauseNotFound, fmt.Sprintf("nothing under %q", cutUTF8(name, 64))}
+		return nil, &Refusal{causeNotFound, fmt.Sprintf("nothing under %q", cutUTF8(name, 64))}
 	}
 	return slices.Clone(v), nil
 }
@@ -75,7 +75,7 @@ func (m *Memory) Read(name string) ([]byte, error) {
 // Write sets the value of a key.
 func (m *Memory) Write(name string, content []byte) error {
 	if name == "" || len(name) > maxName || !utf8.ValidString(name) {
-		return &Refusal{CauseBadName, fmt.Sprintf("a name has 1 to %d bytes of valid UTF-8", maxName)}
+		return &Refusal{causeBadName, fmt.Sprintf("a name has 1 to %d bytes of valid UTF-8", maxName)}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -87,7 +87,7 @@ func (m *Memory) Write(name string, content []byte) error {
 		used -= len(name) + len(old)
 	}
 	if used > m.maxBytes {
-		return &Refusal{CauseFull, fmt.Sprintf("full: %d bytes is the limit", m.maxBytes)}
+		return &Refusal{causeFull, fmt.Sprintf("full: %d bytes is the limit", m.maxBytes)}
 	}
 	m.items[name], m.used = append([]byte{}, content...), used
 	return nil

@@ -92,11 +92,11 @@ func (e *ToolEnv[S]) check(i int, c rollout.ToolCall, p phase) slot[S] {
 	s := slot[S]{call: c, tool: e.tools[c.Name]}
 	switch {
 	case i >= e.cfg.Limits.TurnCalls:
-		s.refuse(CauseTooManyCalls, "at most %d calls run in one turn", e.cfg.Limits.TurnCalls)
+		s.refuse(causeTooManyCalls, "at most %d calls run in one turn", e.cfg.Limits.TurnCalls)
 	case s.tool == nil:
 		s.refuse(CauseUnknownTool, "no tool %q, %s", cutUTF8(ValidUTF8(c.Name), 64), e.offered)
 	case p == finishing && !s.tool.Final:
-		s.refuse(CauseNotRun, "no steps are left, answer now")
+		s.refuse(causeNotRun, "no steps are left, answer now")
 	default:
 		if why := e.checks[c.Name].problem(c.Arguments); why != "" {
 			s.refuse(CauseBadArguments, "%s: %s", c.Name, why)
@@ -116,7 +116,7 @@ func (e *ToolEnv[S]) batch(ep *Episode[S], slots []slot[S], i int) int {
 		if s.tool != nil && !s.tool.Final {
 			var ok bool
 			if ep.Budget, ok = ep.Budget.Charge(); !ok {
-				s.refuse(CauseBudgetSpent, "no calls are left: %d of %d are spent", ep.Budget.Max, ep.Budget.Max)
+				s.refuse(causeBudgetSpent, "no calls are left: %d of %d are spent", ep.Budget.Max, ep.Budget.Max)
 			}
 		}
 		if s.tool != nil && !s.tool.concurrent {
@@ -190,7 +190,7 @@ func (e *ToolEnv[S]) settle(ep *Episode[S], tr *rollout.Transition, s *slot[S]) 
 	tr.Observations = append(tr.Observations, result)
 	switch {
 	case s.stuck:
-		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: CauseToolStuck, Detail: s.text}
+		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: causeToolStuck, Detail: s.text}
 		e.end(*ep, tr, rollout.StopTimeLimit)
 	case s.hung && !tr.Done:
 		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: CauseSafetyLimit, Detail: firstNonEmpty(s.detail, s.text)}

@@ -81,7 +81,7 @@ func (e *ToolEnv[S]) applyText(ctx context.Context, ep Episode[S], ws rollout.Wo
 		return ep, nil
 	}
 	e.observe(tr, e.cfg.Nudge)
-	tr.Failure = visible(CauseNoCall, "")
+	tr.Failure = visible(causeNoCall, "")
 	return ep, nil
 }
 
@@ -105,7 +105,7 @@ func (e *ToolEnv[S]) runReply(ctx context.Context, ep Episode[S], ws rollout.Wor
 	// A tool that crashes has got bad arguments, but a game must be able to read any reply. If the model read
 	// the error and went on, a bug in one branch of the handler would teach it to avoid that branch.
 	switch s := slots[0]; {
-	case s.cause == CauseToolPanic:
+	case s.cause == causeToolPanic:
 		breakOff(tr, causeEnvRaised, s.detail)
 	case s.cause == CauseToolTimeout && !s.late && !e.outOfTime(ep):
 		breakOff(tr, causeEnvTimeLimit, s.text)

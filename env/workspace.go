@@ -29,9 +29,9 @@ type Store interface {
 
 // The causes of a [Store]'s refusals.
 const (
-	CauseNotFound = "not_found"
-	CauseBadName  = "bad_name"
-	CauseFull     = "workspace_full"
+	causeNotFound = "not_found"
+	causeBadName  = "bad_name"
+	causeFull     = "workspace_full"
 )
 
 // NoWorkspaces gives every rollout a nil workspace.

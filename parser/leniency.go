@@ -24,8 +24,8 @@ const (
 	CompleteCalls Leniency = "complete_calls"
 )
 
-// Leniencies returns all leniencies.
-func Leniencies() []Leniency { return []Leniency{MissingMarker, DuplicateKeys, CompleteCalls} }
+// leniencies returns all leniencies.
+func leniencies() []Leniency { return []Leniency{MissingMarker, DuplicateKeys, CompleteCalls} }
 
 // Accept returns p with leniencies. They are used only if p finds a reply malformed and
 // the reply ended by a stop id. The attempts say which leniency was used. A leniency may
@@ -36,8 +36,8 @@ func Accept(p Parser, names ...Leniency) (Parser, error) {
 		return p, nil
 	}
 	for _, n := range names {
-		if !slices.Contains(Leniencies(), n) {
-			return nil, fmt.Errorf("no leniency is called %q (known: %s)", n, join(Leniencies()))
+		if !slices.Contains(leniencies(), n) {
+			return nil, fmt.Errorf("no leniency is called %q (known: %s)", n, join(leniencies()))
 		}
 	}
 	can := p.Abilities()

@@ -29,8 +29,8 @@ type state struct {
 	expression *arith.Expr
 }
 
-// Problem is a task's Meta.
-type Problem struct {
+// problem is a task's Meta.
+type problem struct {
 	Expression string `json:"expression"`
 }
 
@@ -67,7 +67,7 @@ func (f *Family) Abilities() env.Abilities {
 }
 
 func difficulty(task rollout.Task) string {
-	p, _ := env.MetaOf[Problem](task)
+	p, _ := env.MetaOf[problem](task)
 	e, err := arith.Parse(p.Expression)
 	if err != nil {
 		return ""
@@ -84,13 +84,13 @@ func (f *Family) Task(seed int64, index int) rollout.Task {
 	at := f.cfg.Split.Seed(Name, seed, index, func(at int64) string { return f.draw(at).String() })
 	e := f.draw(at)
 	answer, _ := e.Int()
-	return env.NewTask(Name, seed, index, at, Problem{e.String()}, Truth{answer})
+	return env.NewTask(Name, seed, index, at, problem{e.String()}, Truth{answer})
 }
 
 // Key names the problem of a task. Tasks with the same key have the same
 // problem.
 func Key(task rollout.Task) (string, error) {
-	p, err := env.MetaOf[Problem](task)
+	p, err := env.MetaOf[problem](task)
 	return p.Expression, err
 }
 
@@ -127,7 +127,7 @@ func (f *Family) inRange(e *arith.Expr) bool {
 }
 
 func open(_ context.Context, task rollout.Task) (state, []rollout.Message, error) {
-	p, err := env.MetaOf[Problem](task)
+	p, err := env.MetaOf[problem](task)
 	if err != nil {
 		return state{}, nil, err
 	}

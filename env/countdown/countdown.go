@@ -44,8 +44,8 @@ func (p Problem) key(sep string) string {
 	return strings.Join(words, " ") + sep + strconv.FormatInt(p.Target, 10)
 }
 
-// Truth is a task's Truth: one of its solutions.
-type Truth struct {
+// truth is a task's Truth: one of its solutions.
+type truth struct {
 	Solution string `json:"solution"`
 }
 
@@ -59,7 +59,7 @@ func New(cfg Config) (*Family, error) {
 	f.ToolEnv, err = env.NewToolEnv(env.ToolConfig[Problem]{
 		Name: Name, Open: open, AnswerEnds: true,
 		Answer: func(p Problem, reply string) float64 {
-			if Check(p, reply) == nil {
+			if checkAnswer(p, reply) == nil {
 				return 1
 			}
 			return 0
@@ -87,7 +87,7 @@ func (f *Family) Task(seed int64, index int) rollout.Task {
 		return p.key(" = ")
 	})
 	p, solution := f.draw(at)
-	return env.NewTask(Name, seed, index, at, p, Truth{solution.String()})
+	return env.NewTask(Name, seed, index, at, p, truth{solution.String()})
 }
 
 // Key names the problem of a task. Tasks with the same key have the same

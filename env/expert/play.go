@@ -56,7 +56,7 @@ func Play(ctx context.Context, f Family, task rollout.Task, s Slips) (Demo, erro
 			}
 		}
 		var tr *rollout.Transition
-		if session, tr, err = f.Step(ctx, session, Action(m)); err != nil {
+		if session, tr, err = f.Step(ctx, session, actionOf(m)); err != nil {
 			return Demo{}, err
 		}
 		demo.Messages = append(demo.Messages, said)
@@ -98,9 +98,9 @@ func Script(ctx context.Context, f Family, task rollout.Task) ([]rollout.Action,
 		if err != nil {
 			return nil, fmt.Errorf("task %s: %w", task.ID, err)
 		}
-		script = append(script, Action(m))
+		script = append(script, actionOf(m))
 		var tr *rollout.Transition
-		if session, tr, err = f.Step(ctx, session, Action(m)); err != nil || tr.Done {
+		if session, tr, err = f.Step(ctx, session, actionOf(m)); err != nil || tr.Done {
 			return script, err
 		}
 		talk = append(append(talk[:len(talk):len(talk)], m), tr.Observations...)
@@ -108,8 +108,8 @@ func Script(ctx context.Context, f Family, task rollout.Task) ([]rollout.Action,
 	return nil, fmt.Errorf("task %s: %d turns: %w", task.ID, maxTurns, ErrLost)
 }
 
-// Action returns the action of a reply.
-func Action(m rollout.Message) rollout.Action {
+// actionOf returns the action of a reply.
+func actionOf(m rollout.Message) rollout.Action {
 	if len(m.ToolCalls) == 0 {
 		return rollout.Text{Content: m.Content}
 	}

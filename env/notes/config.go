@@ -37,9 +37,6 @@ type Config struct {
 	Limits env.Limits `yaml:"limits"`
 }
 
-// Long returns the configuration of long tasks.
-func Long() Config { return Config{Size: "long"}.withDefaults() }
-
 func (c Config) withDefaults() Config {
 	c = defaults.Fill(c)
 	d := Config{MinHops: 1, MaxHops: 1, People: 8, Facts: 4}

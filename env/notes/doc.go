@@ -17,5 +17,5 @@
 //	f, err := notes.New(notes.Config{})
 //	start, err := f.Reset(ctx, f.Task(7, 0)) // the user says "Find\nMilo.food"
 //
-// [Long] makes tasks that do not fit into a window of 2,048 tokens.
+// The size "long" makes tasks that do not fit into a window of 2,048 tokens.
 package notes

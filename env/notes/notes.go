@@ -27,14 +27,14 @@ type state struct{ *corpus }
 // the task.
 func (state) MarshalJSON() ([]byte, error) { return []byte("{}"), nil }
 
-// Problem is a task's Meta.
-type Problem struct {
+// problem is a task's Meta.
+type problem struct {
 	Question string `json:"question"`
 	Key      string `json:"key"`
 }
 
-// Truth is a task's Truth.
-type Truth struct {
+// truth is a task's Truth.
+type truth struct {
 	Answer string `json:"answer"`
 }
 
@@ -62,7 +62,7 @@ func (f *Family) Abilities() env.Abilities {
 	a := f.ToolEnv.Abilities()
 	a.ExpectBranches = nil // no tool changes the state, so a tree need not pay for the check
 	a.Task, a.Difficulty = f.Task, func(task rollout.Task) string {
-		p, _ := env.MetaOf[Problem](task)
+		p, _ := env.MetaOf[problem](task)
 		if hops := strings.Count(p.Question, "."); hops > 1 {
 			return fmt.Sprintf("%d notes", hops)
 		}
@@ -75,22 +75,22 @@ func (f *Family) Abilities() env.Abilities {
 func (f *Family) Task(seed int64, index int) rollout.Task {
 	at := f.cfg.Split.Seed(Name, seed, index, func(at int64) string { return newCorpus(f.cfg, at).key })
 	c := newCorpus(f.cfg, at)
-	return env.NewTask(Name, seed, index, at, Problem{c.question, c.key}, Truth{c.answer})
+	return env.NewTask(Name, seed, index, at, problem{c.question, c.key}, truth{c.answer})
 }
 
 // Key names the problem of a task. Tasks with the same key ask for the same
 // chain of facts.
 func Key(task rollout.Task) (string, error) {
-	p, err := env.MetaOf[Problem](task)
+	p, err := env.MetaOf[problem](task)
 	return p.Key, err
 }
 
 func (f *Family) open(_ context.Context, task rollout.Task) (state, []rollout.Message, error) {
-	p, err := env.MetaOf[Problem](task)
+	p, err := env.MetaOf[problem](task)
 	if err != nil {
 		return state{}, nil, err
 	}
-	t, err := env.TruthOf[Truth](task)
+	t, err := env.TruthOf[truth](task)
 	if err != nil {
 		return state{}, nil, err
 	}

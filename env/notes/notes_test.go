@@ -40,7 +40,7 @@ func TestConformance(t *testing.T) {
 	}{
 		{"short", notes.Config{}},
 		{"three hops", notes.Config{MaxHops: 3}},
-		{"long", notes.Long()},
+		{"long", notes.Config{Size: "long"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			envtest.RunFamily(t, func(t *testing.T) env.Env { return family(t, tc.cfg) }, solve)

@@ -78,7 +78,7 @@ func TestToolsAndAUser(t *testing.T) {
 	s, tr, err = w.Step(t.Context(), s, calls("refund", `{"order":"A7"}`, "refund", `{"order":"B1"}`))
 	require.NoError(t, err)
 	require.Equal(t, "refunded", tr.Observations[0].Content)
-	require.Equal(t, env.CauseTooManyCalls, tr.Failure.Cause)
+	require.Equal(t, "too_many_calls", tr.Failure.Cause)
 	_, tr, err = w.Step(t.Context(), s, rollout.Text{Content: "It is refunded."})
 	require.NoError(t, err)
 	require.True(t, tr.Done)

@@ -83,7 +83,7 @@ func TestWhoCausedTheErrorOfATool(t *testing.T) {
 		for _, do := range words {
 			tr, err := work(t.Context(), do)
 			if assert.Equal(t, want, blame.Of(err), "%s: %v", do, err) && err == nil {
-				assert.Equal(t, CauseToolRaised, tr.Failure.Cause, do)
+				assert.Equal(t, causeToolRaised, tr.Failure.Cause, do)
 			}
 		}
 	}

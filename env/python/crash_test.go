@@ -134,7 +134,7 @@ func TestToolsThatBreakAreToldToTheModel(t *testing.T) {
 	t.Parallel()
 	w := open(t, newHost(t, 1, time.Second), EnvConfig{Path: file(t, "bad.py", badBox), Name: "Bad", Limits: env.Limits{CallTime: time.Minute}})
 	for _, tc := range []struct{ name, tool, arguments, want, cause string }{
-		{"raises", "add", `{"n":13}`, "{'error': '13 is not allowed'}", CauseToolRaised},
+		{"raises", "add", `{"n":13}`, "{'error': '13 is not allowed'}", causeToolRaised},
 		{"takes too long", "hang", `{}`, "error: hang took over 1s", env.CauseToolTimeout},
 		{"wrong arguments", "add", `{"n":"x"}`, "error: add: n: got string, want integer", env.CauseBadArguments},
 	} {

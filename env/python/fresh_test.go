@@ -53,7 +53,7 @@ func TestALeakIsNoMistakeOfTheModel(t *testing.T) {
 			require.False(t, isLost(err))
 		} else {
 			require.NoError(t, err, how)
-			require.Equal(t, CauseToolRaised, tr.Failure.Cause, how)
+			require.Equal(t, causeToolRaised, tr.Failure.Cause, how)
 		}
 	}
 }

@@ -187,7 +187,7 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	}
 	switch {
 	case a.Broke != nil:
-		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: secret.Of(ctx).Scrub(a.Broke.read().Error())}
+		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: causeToolRaised, Detail: secret.Of(ctx).Scrub(a.Broke.read().Error())}
 		// An exception that names a mistake was raised on purpose, and needs no warning.
 		if a.MistakeTurn == nil {
 			s.world.warn(notice.ToolError, "raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in outages.add. The first error of this type: %s", a.Broke.read().brief(ctx))

@@ -22,9 +22,9 @@ import (
 	"focus/rollout"
 )
 
-// CauseToolRaised is the cause when a tool of the user raised an exception. The model reads
+// causeToolRaised is the cause when a tool of the user raised an exception. The model reads
 // the message of the exception, and the episode goes on.
-const CauseToolRaised = "tool_raised"
+const causeToolRaised = "tool_raised"
 
 // World is an environment that is written in Python. The zero value is not usable; [Host.Env] makes one.
 type World struct {

@@ -18,18 +18,11 @@
 //
 // Example:
 //
-//	m, err := tinylm.Load("checkpoint")
+//	p, err := tinylm.NewPolicy(tinylm.PolicyConfig{Model: "checkpoint"})
 //	if err != nil {
 //		return err
 //	}
-//	e, err := tinylm.NewEngine(m, tinylm.Options{})
-//	if err != nil {
-//		return err
-//	}
-//	defer e.Close()
-//	res, err := e.Do(ctx, tinylm.Request{
-//		IDs: prompt, MaxTokens: 64, Stop: m.EOS, Sampling: tinylm.Sampling{Temperature: 1, Seed: 7},
-//	})
+//	defer p.Close()
 //
 // It does not train, quantise or stream, and it computes in float32 only.
 //

@@ -84,20 +84,20 @@ func (e *Engine) Close() error {
 	return nil
 }
 
-// Do serves one request. The result depends only on the model and the request, not on other requests, the options or
+// do serves one request. The result depends only on the model and the request, not on other requests, the options or
 // the number of threads.
-func (e *Engine) Do(ctx context.Context, r Request) (Result, error) {
+func (e *Engine) do(ctx context.Context, r request) (result, error) {
 	if err := r.check(&e.model.Config); err != nil {
-		return Result{}, err
+		return result{}, err
 	}
 	if err := ctx.Err(); err != nil {
-		return Result{}, err
+		return result{}, err
 	}
 	q := newSequence(ctx, &e.model.Config, r)
 	e.mu.Lock()
 	if e.closed {
 		e.mu.Unlock()
-		return Result{}, ErrClosed
+		return result{}, ErrClosed
 	}
 	e.queue = append(e.queue, q)
 	e.wake.Broadcast()
@@ -106,13 +106,13 @@ func (e *Engine) Do(ctx context.Context, r Request) (Result, error) {
 	case err := <-q.ended:
 		return q.result, err
 	case <-ctx.Done():
-		return Result{}, ctx.Err() // the worker drops the request at its next step
+		return result{}, ctx.Err() // the worker drops the request at its next step
 	}
 }
 
 // Score returns the raw logprob of each id given those before it; NaN for the first.
 func (e *Engine) Score(ctx context.Context, ids []int32) ([]float32, error) {
-	res, err := e.Do(ctx, Request{IDs: ids, Score: true})
+	res, err := e.do(ctx, request{IDs: ids, Score: true})
 	return res.Scores, err
 }
 

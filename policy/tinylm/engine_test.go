@@ -38,9 +38,9 @@ func startEngine(t *testing.T, m *Model, o Options) *Engine {
 	return e
 }
 
-func do(t *testing.T, e *Engine, r Request) Result {
+func do(t *testing.T, e *Engine, r request) result {
 	t.Helper()
-	res, err := e.Do(context.Background(), r)
+	res, err := e.do(context.Background(), r)
 	require.NoError(t, err)
 	require.Len(t, res.Logprobs, len(res.IDs))
 	return res
@@ -52,10 +52,10 @@ func TestSplitContinuationEqualsOneCall(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, n := range []int{1, 5, 15, 16, 17, 60} {
 		prompt := randomIDs(rng, n, m.Vocab)
-		whole := do(t, e, Request{IDs: prompt, MaxTokens: 40})
+		whole := do(t, e, request{IDs: prompt, MaxTokens: 40})
 		for _, k := range []int{1, 7, 16, 39} {
-			first := do(t, e, Request{IDs: prompt, MaxTokens: k})
-			second := do(t, e, Request{IDs: append(append([]int32(nil), prompt...), first.IDs...), MaxTokens: 40 - k})
+			first := do(t, e, request{IDs: prompt, MaxTokens: k})
+			second := do(t, e, request{IDs: append(append([]int32(nil), prompt...), first.IDs...), MaxTokens: 40 - k})
 			require.Equal(t, whole.IDs, append(first.IDs, second.IDs...), "prompt of %d, cut at %d", n, k)
 			require.Equal(t, whole.Logprobs, append(first.Logprobs, second.Logprobs...), "prompt of %d, cut at %d", n, k)
 		}
@@ -63,10 +63,10 @@ func TestSplitContinuationEqualsOneCall(t *testing.T) {
 }
 
 // manyRequests returns requests of all kinds: with a common prompt, with other prompts, and with scores.
-func manyRequests(m *Model) []Request {
+func manyRequests(m *Model) []request {
 	rng := rand.New(rand.NewPCG(3, 4))
 	system := randomIDs(rng, 37, m.Vocab)
-	var all []Request
+	var all []request
 	for i := range 16 {
 		ids := append([]int32(nil), system...)
 		if i%4 == 0 {
@@ -75,8 +75,8 @@ func manyRequests(m *Model) []Request {
 		if i%3 == 0 {
 			ids = append(ids, randomIDs(rng, i, m.Vocab)...)
 		}
-		sampling := Sampling{Temperature: 0.5 + 0.1*float64(i), Seed: uint64(i)}
-		all = append(all, Request{IDs: ids, MaxTokens: 20 + i, Sampling: sampling, Stop: []int32{3}, Score: i%5 == 0, Mode: Mode(i % 2)})
+		sampling := sampling{Temperature: 0.5 + 0.1*float64(i), Seed: uint64(i)}
+		all = append(all, request{IDs: ids, MaxTokens: 20 + i, Sampling: sampling, Stop: []int32{3}, Score: i%5 == 0, Mode: logprobMode(i % 2)})
 	}
 	return all
 }
@@ -105,7 +105,7 @@ func TestResultsDoNotDependOnOtherRequests(t *testing.T) {
 				var wg sync.WaitGroup
 				for i, r := range reqs {
 					wg.Go(func() {
-						res, err := e.Do(context.Background(), r)
+						res, err := e.do(context.Background(), r)
 						got[i] = fmt.Sprint(fingerprint(res), errText(err))
 					})
 				}
@@ -117,7 +117,7 @@ func TestResultsDoNotDependOnOtherRequests(t *testing.T) {
 }
 
 // fingerprint contains every bit of a result, except how much came from the cache.
-func fingerprint(r Result) string {
+func fingerprint(r result) string {
 	bits := func(v []float32) (out []uint32) {
 		for _, f := range v {
 			out = append(out, math.Float32bits(f))
@@ -138,23 +138,23 @@ func TestPrefixCacheServesContinuations(t *testing.T) {
 	m := randomModel(smallShape, 3)
 	e := startEngine(t, m, Options{Workers: 1})
 	prompt := randomIDs(rand.New(rand.NewPCG(5, 6)), 40, m.Vocab)
-	first := do(t, e, Request{IDs: prompt, MaxTokens: 30})
+	first := do(t, e, request{IDs: prompt, MaxTokens: 30})
 	require.Zero(t, first.Cached)
-	second := do(t, e, Request{IDs: append(append([]int32(nil), prompt...), first.IDs...), MaxTokens: 1})
+	second := do(t, e, request{IDs: append(append([]int32(nil), prompt...), first.IDs...), MaxTokens: 1})
 	require.Equal(t, 69, second.Cached, "the cache must have all positions but the last sampled id, which was never computed")
 	for _, n := range []int{40, 33, 32, 1} {
-		require.Equal(t, n, do(t, e, Request{IDs: prompt[:n], MaxTokens: 1}).Cached, "prompt of %d", n)
+		require.Equal(t, n, do(t, e, request{IDs: prompt[:n], MaxTokens: 1}).Cached, "prompt of %d", n)
 	}
-	require.Equal(t, 40, do(t, e, Request{IDs: prompt, Score: true}).Cached)
+	require.Equal(t, 40, do(t, e, request{IDs: prompt, Score: true}).Cached)
 	other := append(append([]int32(nil), prompt[:21]...), (prompt[21]+1)%int32(m.Vocab), 7)
-	require.Equal(t, 21, do(t, e, Request{IDs: other, MaxTokens: 1}).Cached, "the prompts differ in the middle of a block")
+	require.Equal(t, 21, do(t, e, request{IDs: other, MaxTokens: 1}).Cached, "the prompts differ in the middle of a block")
 }
 
 func TestScoresAreTheLogprobsOfSampling(t *testing.T) {
 	m := randomModel(smallShape, 4)
 	e := startEngine(t, m, Options{Workers: 1, Chunk: 16})
 	prompt := randomIDs(rand.New(rand.NewPCG(7, 8)), 21, m.Vocab)
-	res := do(t, e, Request{IDs: prompt, MaxTokens: 30, Sampling: Sampling{Temperature: 1.3, Seed: 1}})
+	res := do(t, e, request{IDs: prompt, MaxTokens: 30, Sampling: sampling{Temperature: 1.3, Seed: 1}})
 	scores, err := e.Score(context.Background(), append(append([]int32(nil), prompt...), res.IDs...))
 	require.NoError(t, err)
 	require.Len(t, scores, 51)
@@ -166,44 +166,44 @@ func TestFinish(t *testing.T) {
 	m := randomModel(smallShape, 5)
 	e := startEngine(t, m, Options{Workers: 1})
 	prompt := []int32{5, 6, 7}
-	free := do(t, e, Request{IDs: prompt, MaxTokens: 9})
-	require.Equal(t, FinishLength, free.Finish)
+	free := do(t, e, request{IDs: prompt, MaxTokens: 9})
+	require.Equal(t, finishLength, free.Finish)
 	require.EqualValues(t, -1, free.Matched)
 	require.Len(t, free.IDs, 9)
 
 	stop := free.IDs[4]
-	stopped := do(t, e, Request{IDs: prompt, MaxTokens: 9, Stop: []int32{stop}})
-	require.Equal(t, FinishStop, stopped.Finish)
+	stopped := do(t, e, request{IDs: prompt, MaxTokens: 9, Stop: []int32{stop}})
+	require.Equal(t, finishStop, stopped.Finish)
 	require.Equal(t, stop, stopped.Matched)
 	require.Equal(t, stop, stopped.IDs[len(stopped.IDs)-1], "the stop id must be part of the reply")
 
 	ids := randomIDs(rand.New(rand.NewPCG(1, 1)), m.Window-3, m.Vocab)
-	full := do(t, e, Request{IDs: ids, MaxTokens: 1000})
+	full := do(t, e, request{IDs: ids, MaxTokens: 1000})
 	require.Len(t, full.IDs, 3, "the reply must end where the window ends")
-	require.Equal(t, FinishLength, full.Finish)
+	require.Equal(t, finishLength, full.Finish)
 }
 
 func TestBadRequestsAreRefused(t *testing.T) {
 	m := randomModel(smallShape, 6)
 	e := startEngine(t, m, Options{Workers: 1})
 	long := make([]int32, m.Window)
-	for name, r := range map[string]Request{
+	for name, r := range map[string]request{
 		"no room":           {IDs: long, MaxTokens: 1},
 		"beyond the window": {IDs: append(long, 1), Score: true},
 		"empty":             {MaxTokens: 1},
 		"unknown id":        {IDs: []int32{int32(m.Vocab)}, MaxTokens: 1},
 		"negative id":       {IDs: []int32{-1}, MaxTokens: 1},
-		"temperature":       {IDs: []int32{1}, MaxTokens: 1, Sampling: Sampling{Temperature: math.NaN()}},
-		"top_p":             {IDs: []int32{1}, MaxTokens: 1, Sampling: Sampling{TopP: 1.5}},
-		"min_p":             {IDs: []int32{1}, MaxTokens: 1, Sampling: Sampling{MinP: -1}},
+		"temperature":       {IDs: []int32{1}, MaxTokens: 1, Sampling: sampling{Temperature: math.NaN()}},
+		"top_p":             {IDs: []int32{1}, MaxTokens: 1, Sampling: sampling{TopP: 1.5}},
+		"min_p":             {IDs: []int32{1}, MaxTokens: 1, Sampling: sampling{MinP: -1}},
 	} {
-		_, err := e.Do(context.Background(), r)
-		require.ErrorIs(t, err, ErrRequest, name)
+		_, err := e.do(context.Background(), r)
+		require.ErrorIs(t, err, errRequest, name)
 	}
-	var window *WindowError
-	_, err := e.Do(context.Background(), Request{IDs: long, MaxTokens: 1})
+	var window *windowError
+	_, err := e.do(context.Background(), request{IDs: long, MaxTokens: 1})
 	require.True(t, errors.As(err, &window), "%v", err)
-	require.Equal(t, WindowError{Prompt: 256, Window: 256}, *window)
+	require.Equal(t, windowError{Prompt: 256, Window: 256}, *window)
 	scores, err := e.Score(context.Background(), long)
 	require.NoError(t, err, "scoring needs no room for a reply")
 	require.Len(t, scores, 256)
@@ -221,7 +221,7 @@ func TestCancelAndClose(t *testing.T) {
 			c = context.Background()
 		}
 		go func() {
-			_, err := e.Do(c, Request{IDs: []int32{int32(i)}, MaxTokens: 250})
+			_, err := e.do(c, request{IDs: []int32{int32(i)}, MaxTokens: 250})
 			errs <- err
 		}()
 	}
@@ -232,7 +232,7 @@ func TestCancelAndClose(t *testing.T) {
 			require.True(t, errors.Is(err, context.Canceled) || errors.Is(err, ErrClosed), "%v", err)
 		}
 	}
-	_, err = e.Do(context.Background(), Request{IDs: []int32{1}, MaxTokens: 1})
+	_, err = e.do(context.Background(), request{IDs: []int32{1}, MaxTokens: 1})
 	require.ErrorIs(t, err, ErrClosed)
 	require.NoError(t, e.Close(), "a second Close must do nothing")
 }
@@ -248,7 +248,7 @@ func TestFinishedRequestsAreFreed(t *testing.T) {
 			ids := make([]int32, 20+i)
 			freed = append(freed, weak.Make(&ids[0]))
 			go func() {
-				_, err := e.Do(t.Context(), Request{IDs: ids, MaxTokens: 3 + i, Score: i%2 == 0})
+				_, err := e.do(t.Context(), request{IDs: ids, MaxTokens: 3 + i, Score: i%2 == 0})
 				assert.NoError(t, err)
 			}()
 		}

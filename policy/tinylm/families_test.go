@@ -109,15 +109,15 @@ func TestEachFileOfACheckpointCounts(t *testing.T) {
 		want.Write(data)
 
 		dir[name].Data = data[:len(data)-1]
-		_, err = LoadFS(dir)
+		_, err = loadFS(dir)
 		require.ErrorContains(t, err, name)
 
 		dir[name] = dir[shards[(i+1)%len(shards)]]
-		_, err = LoadFS(dir)
+		_, err = loadFS(dir)
 		require.ErrorContains(t, err, "in another file too")
 
 		delete(dir, name)
-		_, err = LoadFS(dir)
+		_, err = loadFS(dir)
 		require.ErrorContains(t, err, name)
 	}
 	require.Equal(t, want.Sum(nil), got.Sum(nil))

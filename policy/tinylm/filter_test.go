@@ -35,7 +35,7 @@ func TestFilterKeepsWhatSortingKeeps(t *testing.T) {
 				logits[id] = float32(math.Round(float64(logit)))
 			}
 		}
-		s := newSampler(Sampling{TopK: rapid.SampledFrom([]int{0, 0, 1, 5, 70, 1000}).Draw(t, "k")}, Processed)
+		s := newSampler(sampling{TopK: rapid.SampledFrom([]int{0, 0, 1, 5, 70, 1000}).Draw(t, "k")}, processedLogprobs)
 		s.weigh(logits, rapid.SampledFrom([]float64{0.2, 0.7, 1, 50}).Draw(t, "temperature"))
 		weights := slices.Clone(s.weight)
 		ids, sums := byWeight(weights, cmp.Or(s.sampling.TopK, len(logits)))
@@ -68,8 +68,8 @@ func TestFilterSortsFewIDs(t *testing.T) {
 	for id := range logits {
 		logits[id] = float32(rng.NormFloat64() * 3)
 	}
-	for _, sampling := range []Sampling{{Temperature: 1, TopP: 0.95}, {Temperature: 1, TopK: 5000}} {
-		s := newSampler(sampling, Processed)
+	for _, sampling := range []sampling{{Temperature: 1, TopP: 0.95}, {Temperature: 1, TopK: 5000}} {
+		s := newSampler(sampling, processedLogprobs)
 		s.draw(logits)
 		require.Less(t, cap(s.ranks), len(logits)/50, "%+v", sampling)
 	}

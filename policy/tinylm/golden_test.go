@@ -76,16 +76,16 @@ func TestLogitsOfLlamaCheckpointAgreeWithTransformers(t *testing.T) {
 // TestResultsAreTheSameOnEveryMachine compares ids and logprobs with a stored hash, bit for bit. CI also runs it on
 // another architecture.
 func TestResultsAreTheSameOnEveryMachine(t *testing.T) {
-	m, err := LoadFS(Bundled())
+	m, err := loadFS(Bundled())
 	require.NoError(t, err)
 	e := startEngine(t, m, Options{})
 	hash := sha256.New()
 	for i, c := range readGolden(t, "logits-bundled.json.gz") {
-		sampling := Sampling{Temperature: 0.8 + 0.1*float64(i%3), Seed: uint64(i)}
+		sampling := sampling{Temperature: 0.8 + 0.1*float64(i%3), Seed: uint64(i)}
 		if i%4 == 3 {
 			sampling.TopP, sampling.TopK, sampling.MinP = 0.95, 40, 0.001
 		}
-		res := do(t, e, Request{IDs: c.IDs[:min(len(c.IDs), 60)], MaxTokens: 16, Sampling: sampling, Mode: Mode(i % 2), Score: true})
+		res := do(t, e, request{IDs: c.IDs[:min(len(c.IDs), 60)], MaxTokens: 16, Sampling: sampling, Mode: logprobMode(i % 2), Score: true})
 		_, _ = io.WriteString(hash, fingerprint(res)) // writing to a hash never fails
 	}
 	require.Equal(t, "3530fe91f56582a73177516f0b72b919172d018a8240884afd64d43b5c912410", hex.EncodeToString(hash.Sum(nil)))

@@ -13,7 +13,7 @@ import (
 
 func TestTheHashOfAConfigChangesWithTheLogits(t *testing.T) {
 	open := func(dir fs.FS) (string, [][]float32) {
-		m, err := LoadFS(dir)
+		m, err := loadFS(dir)
 		require.NoError(t, err)
 		return m.hashWith(nil), m.logits([]int32{1, 2, 3, 4})
 	}

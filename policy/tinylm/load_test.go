@@ -96,14 +96,14 @@ func TestDamagedCheckpointsAreRefused(t *testing.T) {
 		"negative shape": file(`{"a":{"dtype":"F32","shape":[-1],"data_offsets":[0,0]}}`, nil),
 		"no tensors":     file(`{}`, nil),
 	} {
-		_, err := LoadFS(fstest.MapFS{"config.json": {Data: config}, "model.safetensors": {Data: raw}})
+		_, err := loadFS(fstest.MapFS{"config.json": {Data: config}, "model.safetensors": {Data: raw}})
 		require.ErrorIs(t, err, ErrSafetensors, name)
 		require.ErrorContains(t, err, "model.safetensors", name)
 	}
 	wider := strings.Replace(string(config), `"hidden_size": 32`, `"hidden_size": 64`, 1)
-	_, err = LoadFS(fstest.MapFS{"config.json": {Data: []byte(wider)}, "model.safetensors": {Data: whole}})
+	_, err = loadFS(fstest.MapFS{"config.json": {Data: []byte(wider)}, "model.safetensors": {Data: whole}})
 	require.ErrorContains(t, err, "model.embed_tokens.weight has shape [64 32], but config.json needs [64 64]")
-	_, err = LoadFS(fstest.MapFS{})
+	_, err = loadFS(fstest.MapFS{})
 	require.ErrorContains(t, err, "config.json")
 	_, err = Load("testdata/nothing")
 	require.ErrorContains(t, err, "testdata/nothing")

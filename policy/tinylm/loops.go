@@ -7,6 +7,6 @@ import "focus/internal/turn/repetition"
 const loopCheckEvery = 32
 
 // loops reports whether the reply should end after these sampled tokens, because it repeats itself.
-func (r *Request) loops(sampled []int32) bool {
+func (r *request) loops(sampled []int32) bool {
 	return len(sampled)%loopCheckEvery == 0 && repetition.InLast(sampled, loopCheckEvery, r.maxRepeated)
 }

@@ -35,16 +35,16 @@ type layer struct {
 
 // Load reads a checkpoint folder in Hugging Face format.
 func Load(dir string) (*Model, error) {
-	m, err := LoadFS(os.DirFS(dir))
+	m, err := loadFS(os.DirFS(dir))
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint %s: %w", dir, err)
 	}
 	return m, nil
 }
 
-// LoadFS reads config.json, the weights and, if present, generation_config.json. The weights are in model.safetensors,
+// loadFS reads config.json, the weights and, if present, generation_config.json. The weights are in model.safetensors,
 // or in the files that model.safetensors.index.json names. It does not read the tokenizer and the chat template.
-func LoadFS(dir fs.FS) (*Model, error) { return loader{}.load(dir, nil) }
+func loadFS(dir fs.FS) (*Model, error) { return loader{}.load(dir, nil) }
 
 // fusedFrom is the number of weights in its layers from which a model is computed with fused multiply-add. The
 // bundled model has a million, and SmolLM2-135M a hundred million. A change of it changes digests.

@@ -184,18 +184,18 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 // block. If ctx ends, it can still be called after Stream has returned.
 func (p *Policy) Stream(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams, onToken func(id rollout.TokenID, logprob float32)) (rollout.Completion, error) {
 	began := time.Now()
-	mode, named, masks := Processed, rollout.LogprobsProcessed, slices.Contains(sp.Arrays, rollout.ArraySamplingMask)
+	mode, named, masks := processedLogprobs, rollout.LogprobsProcessed, slices.Contains(sp.Arrays, rollout.ArraySamplingMask)
 	if p.mode == rollout.LogprobsRaw && !masks {
-		mode, named = Raw, p.mode
+		mode, named = rawLogprobs, p.mode
 	}
 	if sp.MaxTokens < 1 || !(sp.TopP > 0) || sp.TopK < 0 { // these are missing fields; the engine would take them as defaults
-		return rollout.Completion{}, p.policyError(fmt.Errorf("%w: max tokens %d, top_p %g, top_k %d", ErrRequest, sp.MaxTokens, sp.TopP, sp.TopK))
+		return rollout.Completion{}, p.policyError(fmt.Errorf("%w: max tokens %d, top_p %g, top_k %d", errRequest, sp.MaxTokens, sp.TopP, sp.TopK))
 	}
 	w := p.use()
 	defer w.requests.Done()
-	res, err := w.engine.Do(ctx, Request{
+	res, err := w.engine.do(ctx, request{
 		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks, ends: p.endsAt(sp.StopStrings), maxRepeated: sp.MaxRepeated,
-		Sampling: Sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
+		Sampling: sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
 		sampled:  &p.sampled, onToken: onToken,
 	})
 	if err != nil {
@@ -241,11 +241,11 @@ func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout
 
 // policyError turns an error of the engine into a policy.Error. It returns errors of the context unchanged.
 func (p *Policy) policyError(err error) error {
-	var window *WindowError
+	var window *windowError
 	switch {
 	case errors.As(err, &window):
 		return &policy.Error{Kind: policy.KindRefused, Server: "tinylm", Err: fmt.Errorf("%w: %w", policy.ErrContextFull, err)}
-	case errors.Is(err, ErrRequest):
+	case errors.Is(err, errRequest):
 		return &policy.Error{Kind: policy.KindRefused, Server: "tinylm", Err: err}
 	case errors.Is(err, ErrClosed):
 		return &policy.Error{Kind: policy.KindUnreachable, Server: "tinylm", Err: err}

@@ -52,7 +52,7 @@ func TestPolicyCountsIDsBeforeTheirReplyEnds(t *testing.T) {
 		seen = append(seen, sampled())
 		return false
 	}
-	_, err = p.Engine().Do(t.Context(), Request{IDs: []int32{5, 6}, MaxTokens: 3, sampled: &p.sampled, ends: look})
+	_, err = p.Engine().do(t.Context(), request{IDs: []int32{5, 6}, MaxTokens: 3, sampled: &p.sampled, ends: look})
 	require.NoError(t, err)
 	require.Equal(t, []int64{5, 6, 7}, seen)
 }
@@ -99,7 +99,7 @@ func TestBundledCheckpoint(t *testing.T) {
 }
 
 func TestLogitsOfBundledCheckpointAgreeWithTransformers(t *testing.T) {
-	m, err := LoadFS(Bundled())
+	m, err := loadFS(Bundled())
 	require.NoError(t, err)
 	checkGolden(t, m, "logits-bundled.json.gz")
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // work completes the requests on one worker and returns how many positions it computed.
-func work(t *testing.T, m *Model, cacheBytes int, reqs []Request) (computed int, results []Result) {
+func work(t *testing.T, m *Model, cacheBytes int, reqs []request) (computed int, results []result) {
 	t.Helper()
 	e := &Engine{model: m, opts: Options{CacheBytes: cacheBytes}.withDefaults()}
 	e.prefix.init(&cacheSize{bytes: int64(cacheBytes)}, m.blockBytes())
@@ -36,9 +36,9 @@ func work(t *testing.T, m *Model, cacheBytes int, reqs []Request) (computed int,
 func TestEqualPrefixesAreComputedOnce(t *testing.T) {
 	m := randomModel(smallShape, 8)
 	prompt := randomIDs(rand.New(rand.NewPCG(1, 1)), 37, m.Vocab)
-	same := make([]Request, 6)
+	same := make([]request, 6)
 	for i := range same {
-		same[i] = Request{IDs: prompt, MaxTokens: 20} // greedy: all replies are equal
+		same[i] = request{IDs: prompt, MaxTokens: 20} // greedy: all replies are equal
 	}
 	computed, results := work(t, m, 1<<20, same)
 	require.Equal(t, 37+19, computed, "each position must be computed once, and the last sampled id never")
@@ -52,7 +52,7 @@ func TestEqualPrefixesAreComputedOnce(t *testing.T) {
 
 	// Replies that differ: each different prefix is computed once.
 	for i := range same {
-		same[i].Sampling = Sampling{Temperature: 0.3, Seed: uint64(i)}
+		same[i].Sampling = sampling{Temperature: 0.3, Seed: uint64(i)}
 	}
 	computed, results = work(t, m, 1<<20, same)
 	different := map[string]bool{}
@@ -71,12 +71,12 @@ func TestPrefixesInUseAreNotEvicted(t *testing.T) {
 	e := startEngine(t, m, Options{Workers: 1, CacheBytes: 40 * m.blockBytes()})
 	rng := rand.New(rand.NewPCG(2, 2))
 	prompt := randomIDs(rng, 21, m.Vocab)
-	do(t, e, Request{IDs: append(slices.Clone(prompt), 1, 2, 3), MaxTokens: 1})
+	do(t, e, request{IDs: append(slices.Clone(prompt), 1, 2, 3), MaxTokens: 1})
 	conversation := append(slices.Clone(prompt), 4)
 	for known := 21; len(conversation) < 200; conversation = append(conversation, randomIDs(rng, 7, m.Vocab)...) {
-		require.Equal(t, known, do(t, e, Request{IDs: conversation, MaxTokens: 1}).Cached)
+		require.Equal(t, known, do(t, e, request{IDs: conversation, MaxTokens: 1}).Cached)
 		known = len(conversation)
-		do(t, e, Request{IDs: randomIDs(rng, 20*blockLen-100, m.Vocab), MaxTokens: 1})
+		do(t, e, request{IDs: randomIDs(rng, 20*blockLen-100, m.Vocab), MaxTokens: 1})
 	}
 }
 
@@ -89,7 +89,7 @@ func TestSiblingsOfAllWorkersShareTheirPrompt(t *testing.T) {
 		computed := make(chan int)
 		for i := range 8 {
 			go func() {
-				r, err := e.Do(t.Context(), Request{IDs: prompt, MaxTokens: 10, Sampling: Sampling{Temperature: 1, Seed: uint64(i)}})
+				r, err := e.do(t.Context(), request{IDs: prompt, MaxTokens: 10, Sampling: sampling{Temperature: 1, Seed: uint64(i)}})
 				assert.NoError(t, err)
 				computed <- len(prompt) - r.Cached
 			}()

@@ -106,7 +106,7 @@ func reference(m *Model, ids []int32) []float64 {
 // TestLogprobsAgreeWithFloat64 also prints the rounding error of the engine.
 func TestLogprobsAgreeWithFloat64(t *testing.T) {
 	slowtest.Mark(t)
-	m, err := LoadFS(Bundled())
+	m, err := loadFS(Bundled())
 	require.NoError(t, err)
 	worst, sum, n := 0.0, 0.0, 0
 	for _, c := range readGolden(t, "logits-bundled.json.gz") {

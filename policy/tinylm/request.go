@@ -7,16 +7,16 @@ import (
 	"sync/atomic"
 )
 
-// Request asks an Engine to continue ids, to score them, or both.
-type Request struct {
-	IDs       []int32  // the prompt; at least one id
-	MaxTokens int      // most ids to sample, limited by the room in the window; 0 samples none
-	Sampling  Sampling // how ids are sampled
-	Stop      []int32  // ids that end the reply; the one that matched is part of it
-	Mode      Mode     // which logprobs the result has
-	Masks     bool     // also return the set of ids that each id was drawn from; needs the mode Processed
-	Score     bool     // also return the raw logprob of every prompt id
-	top, from int      // with Score: how many of the most likely ids to return, and the first position that is scored
+// request asks an Engine to continue ids, to score them, or both.
+type request struct {
+	IDs       []int32     // the prompt; at least one id
+	MaxTokens int         // most ids to sample, limited by the room in the window; 0 samples none
+	Sampling  sampling    // how ids are sampled
+	Stop      []int32     // ids that end the reply; the one that matched is part of it
+	Mode      logprobMode // which logprobs the result has
+	Masks     bool        // also return the set of ids that each id was drawn from; needs the mode processedLogprobs
+	Score     bool        // also return the raw logprob of every prompt id
+	top, from int         // with Score: how many of the most likely ids to return, and the first position that is scored
 
 	// ends reports whether the ids sampled so far end the reply. It may be nil.
 	ends func(sampled []int32) bool
@@ -28,70 +28,70 @@ type Request struct {
 	onToken func(id int32, logprob float32)
 }
 
-// Finish says why a reply ended.
-type Finish string
+// finish says why a reply ended.
+type finish string
 
 const (
-	// FinishStop means that an id of Request.Stop was sampled; it is the last of Result.IDs.
-	FinishStop Finish = "stop"
-	// FinishLength means that the reply reached MaxTokens or the end of the window.
-	FinishLength Finish = "length"
+	// finishStop means that an id of request.Stop was sampled; it is the last of result.IDs.
+	finishStop finish = "stop"
+	// finishLength means that the reply reached MaxTokens or the end of the window.
+	finishLength finish = "length"
 )
 
-// Result is the answer to a Request.
-type Result struct {
+// result is the answer to a request.
+type result struct {
 	IDs         []int32   // sampled ids
-	Logprobs    []float32 // one for each of IDs, as Request.Mode says
-	Scores      []float32 // with Request.Score: the raw logprob of each prompt id; NaN for the first
+	Logprobs    []float32 // one for each of IDs, as request.Mode says
+	Scores      []float32 // with request.Score: the raw logprob of each prompt id; NaN for the first
 	topIDs      []int32
 	topLogprobs []float32
-	Masks       [][]int32 // with Request.Masks: one set for each of IDs
-	Finish      Finish
-	Matched     int32 // the stop id that was sampled; -1 with FinishLength
+	Masks       [][]int32 // with request.Masks: one set for each of IDs
+	Finish      finish
+	Matched     int32 // the stop id that was sampled; -1 with finishLength
 	Cached      int   // prompt positions that were in the prefix cache
 }
 
 var (
 	// ErrClosed means that the engine was closed.
 	ErrClosed = errors.New("tinylm engine is closed")
-	// ErrRequest means that a request is invalid. Another try does not help.
-	ErrRequest = errors.New("invalid tinylm request")
+	// errRequest means that a request is invalid. Another try does not help.
+	errRequest = errors.New("invalid tinylm request")
 )
 
-// WindowError says that a prompt leaves no room in the model's window. It is also an ErrRequest.
-type WindowError struct {
+// windowError says that a prompt leaves no room in the model's window. It is also an errRequest.
+type windowError struct {
 	Prompt, Window int // ids
 }
 
-func (e *WindowError) Error() string {
+func (e *windowError) Error() string {
 	return fmt.Sprintf("prompt of %d ids leaves no room in a window of %d", e.Prompt, e.Window)
 }
 
-// Is makes every WindowError an ErrRequest.
-func (e *WindowError) Is(target error) bool { return target == ErrRequest }
+// Is makes every windowError an errRequest.
+func (e *windowError) Is(target error) bool { return target == errRequest }
 
 // check refuses requests that the model cannot serve.
-func (r *Request) check(c *Config) error {
+func (r *request) check(c *Config) error {
 	room := c.Window - len(r.IDs)
 	if room < 0 || (room == 0 && r.MaxTokens > 0) {
-		return &WindowError{Prompt: len(r.IDs), Window: c.Window}
+		return &windowError{Prompt: len(r.IDs), Window: c.Window}
 	}
 	l := r.Sampling
 	switch {
 	case len(r.IDs) == 0:
-		return fmt.Errorf("%w: empty prompt", ErrRequest)
+		return fmt.Errorf("%w: empty prompt", errRequest)
 	case r.MaxTokens < 0:
-		return fmt.Errorf("%w: max tokens %d", ErrRequest, r.MaxTokens)
+		return fmt.Errorf("%w: max tokens %d", errRequest, r.MaxTokens)
 	case !(l.Temperature >= 0) || math.IsInf(l.Temperature, 1):
-		return fmt.Errorf("%w: temperature %g", ErrRequest, l.Temperature)
+		return fmt.Errorf("%w: temperature %g", errRequest, l.Temperature)
 	case !(l.TopP >= 0 && l.TopP <= 1):
-		return fmt.Errorf("%w: top_p %g is not in [0,1]", ErrRequest, l.TopP)
+		return fmt.Errorf("%w: top_p %g is not in [0,1]", errRequest, l.TopP)
 	case !(l.MinP >= 0 && l.MinP <= 1):
-		return fmt.Errorf("%w: min_p %g is not in [0,1]", ErrRequest, l.MinP)
+		return fmt.Errorf("%w: min_p %g is not in [0,1]", errRequest, l.MinP)
 	}
 	for i, id := range r.IDs {
 		if id < 0 || int(id) >= c.Vocab {
-			return fmt.Errorf("%w: id %d at position %d is outside the vocabulary of %d", ErrRequest, id, i, c.Vocab)
+			return fmt.Errorf("%w: id %d at position %d is outside the vocabulary of %d", errRequest, id, i, c.Vocab)
 		}
 	}
 	return nil

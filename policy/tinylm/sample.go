@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 )
 
-// Sampling says how a token is sampled. The zero value is greedy.
-type Sampling struct {
+// sampling says how a token is sampled. The zero value is greedy.
+type sampling struct {
 	Temperature float64 // logits are divided by it; 0 takes the most probable id, or the lowest of equally probable ones
 	TopK        int     // keep the k most probable ids; 0 or less keeps all
 	TopP        float64 // keep the most probable ids until their sum reaches this probability; 0 or ≥ 1 keeps all
@@ -14,21 +14,21 @@ type Sampling struct {
 	Seed        uint64  // seed of this request's random numbers
 }
 
-// Mode says which distribution a logprob comes from.
-type Mode uint8
+// logprobMode says which distribution a logprob comes from.
+type logprobMode uint8
 
 const (
-	// Raw is the model's softmax at temperature 1 without truncation.
-	Raw Mode = iota
-	// Processed is the distribution that the id was sampled from, after temperature and truncation. With greedy
+	// rawLogprobs is the model's softmax at temperature 1 without truncation.
+	rawLogprobs logprobMode = iota
+	// processedLogprobs is the distribution that the id was sampled from, after temperature and truncation. With greedy
 	// sampling the logprobs are raw, as in vLLM.
-	Processed
+	processedLogprobs
 )
 
 // sampler samples the ids of one request and computes their logprobs.
 type sampler struct {
-	sampling Sampling
-	mode     Mode
+	sampling sampling
+	mode     logprobMode
 	rng      *rand.Rand
 	weight   []float32 // e^((logit-max)/T) of each id, or 0 for a dropped id; padded
 	ranks    []rank    // the result of sorted
@@ -37,7 +37,7 @@ type sampler struct {
 // goldenGamma makes the two seeds of the generator different; any odd constant would do.
 const goldenGamma = 0x9e3779b97f4a7c15
 
-func newSampler(sampling Sampling, mode Mode) *sampler {
+func newSampler(sampling sampling, mode logprobMode) *sampler {
 	return &sampler{sampling: sampling, mode: mode, rng: rand.New(rand.NewPCG(sampling.Seed, sampling.Seed^goldenGamma))}
 }
 
@@ -51,7 +51,7 @@ func (s *sampler) draw(logits []float32) (int32, float32) {
 	s.filter()
 	total := s.total()
 	id := s.pick(total)
-	if s.mode == Raw {
+	if s.mode == rawLogprobs {
 		return id, s.logprob(logits, id)
 	}
 	return id, logShare(logits, id, s.sampling.Temperature, total)

@@ -15,9 +15,9 @@ func (p *Policy) scoreTop(ctx context.Context, prefix rollout.Tokens, ids []roll
 	w := p.use()
 	defer w.requests.Done()
 	if prefix.Len() == 0 || k < 0 || k > w.engine.model.Vocab {
-		return policy.Scores{}, p.policyError(fmt.Errorf("%w: %d most likely ids of %d, after a prefix of %d", ErrRequest, k, w.engine.model.Vocab, prefix.Len()))
+		return policy.Scores{}, p.policyError(fmt.Errorf("%w: %d most likely ids of %d, after a prefix of %d", errRequest, k, w.engine.model.Vocab, prefix.Len()))
 	}
-	res, err := w.engine.Do(ctx, Request{IDs: append(prefix.Slice(), ids...), Score: true, top: k, from: prefix.Len()})
+	res, err := w.engine.do(ctx, request{IDs: append(prefix.Slice(), ids...), Score: true, top: k, from: prefix.Len()})
 	if err != nil {
 		return policy.Scores{}, p.policyError(err)
 	}

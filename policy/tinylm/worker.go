@@ -9,17 +9,17 @@ import (
 // sequence is a request that a worker computes.
 type sequence struct {
 	ctx     context.Context
-	req     Request
+	req     request
 	room    int     // most ids to sample
 	ids     []int32 // the prompt and the ids sampled so far
 	kv      kvCache
 	read    int // number of positions whose logits were read or are not needed
 	sampler *sampler
-	result  Result
+	result  result
 	ended   chan error // gets one value; buffered, because the caller may have gone
 }
 
-func newSequence(ctx context.Context, c *Config, r Request) *sequence {
+func newSequence(ctx context.Context, c *Config, r request) *sequence {
 	q := &sequence{ctx: ctx, req: r, ids: slices.Clone(r.IDs), ended: make(chan error, 1)}
 	q.room = min(r.MaxTokens, c.Window-len(r.IDs))
 	q.sampler = newSampler(r.Sampling, r.Mode)
@@ -186,10 +186,10 @@ func (q *sequence) take(logits []float32) {
 		q.result.Masks = append(q.result.Masks, q.sampler.kept(id))
 	}
 	if slices.Contains(q.req.Stop, id) {
-		q.result.Finish, q.result.Matched = FinishStop, id
+		q.result.Finish, q.result.Matched = finishStop, id
 	} else if q.req.ends != nil && q.req.ends(q.result.IDs) {
-		q.result.Finish = FinishStop
+		q.result.Finish = finishStop
 	} else if len(q.result.IDs) == q.room || q.req.loops(q.result.IDs) {
-		q.result.Finish = FinishLength
+		q.result.Finish = finishLength
 	}
 }

@@ -1,9 +1,6 @@
 package tokenizer
 
-import (
-	"cmp"
-	"slices"
-)
+import ()
 
 // merge says that left followed by right becomes id. Merges are applied in the order of
 // the file; the rank of a merge is its place in the file.
@@ -62,16 +59,4 @@ func (t *mergeTable) find(left, right int32) uint64 {
 		return noMerge
 	}
 	return s.value
-}
-
-// list returns the merges by rank.
-func (t *mergeTable) list() []merge {
-	slots := slices.DeleteFunc(slices.Clone(t.slots), func(s mergeSlot) bool { return s.key == 0 })
-	slices.SortFunc(slots, func(a, b mergeSlot) int { return cmp.Compare(a.value, b.value) })
-	merges := make([]merge, len(slots))
-	for i, s := range slots {
-		pair := s.key - 1
-		merges[i] = merge{int32(pair >> 32), int32(uint32(pair)), int32(uint32(s.value))}
-	}
-	return merges
 }

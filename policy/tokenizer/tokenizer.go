@@ -10,7 +10,7 @@ type Span struct{ Start, End int }
 // Tokenizer encodes and decodes text. Use Load or Parse to make one.
 type Tokenizer struct {
 	hash   string
-	header header // as in the file; Save needs it
+	header header // as in the file
 	vocab  *vocab
 	model  *bpe
 	added  *addedSet

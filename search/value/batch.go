@@ -39,7 +39,7 @@ func (c *Client) own() {
 			})
 		case <-c.ctx.Done():
 			for _, a := range batch {
-				a.fail(bad(CauseClosed, "the client is closed"))
+				a.fail(bad(causeClosed, "the client is closed"))
 			}
 			return
 		}

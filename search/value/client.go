@@ -39,7 +39,7 @@ type ask struct {
 
 type answer struct {
 	value *float64
-	err   *Error
+	err   *missingError
 }
 
 // New starts a client. It does not send anything yet.
@@ -91,19 +91,19 @@ func (c *Client) ask(ctx context.Context, s rollout.State) *ask {
 	a := &ask{answer: make(chan answer, 1)}
 	var err error
 	if a.state, err = c.read(s); err != nil {
-		a.fail(bad(CausePrompt, "%v", err))
+		a.fail(bad(causePrompt, "%v", err))
 		return a
 	}
 	select {
 	case c.asks <- a:
 	case <-ctx.Done():
 	case <-c.ctx.Done():
-		a.fail(bad(CauseClosed, "the client is closed"))
+		a.fail(bad(causeClosed, "the client is closed"))
 	}
 	return a
 }
 
-func (a *ask) fail(e *Error) { a.answer <- answer{err: e} }
+func (a *ask) fail(e *missingError) { a.answer <- answer{err: e} }
 
 // read returns what the server gets for a state.
 func (c *Client) read(s rollout.State) (state, error) {

@@ -5,41 +5,41 @@ import (
 	"maps"
 )
 
-// Cause says why a value is missing.
-type Cause string
+// cause says why a value is missing.
+type cause string
 
 const (
-	// CausePrompt: the prompt of the state could not be rendered.
-	CausePrompt Cause = "prompt"
-	// CauseUnreachable: the server did not answer, or the connection broke.
-	CauseUnreachable Cause = "unreachable"
-	// CauseTimeout: the server did not answer within the timeout.
-	CauseTimeout Cause = "timeout"
-	// CauseStatus: the HTTP status was not 200.
-	CauseStatus Cause = "status"
-	// CauseBadReply: the answer, or this value in it, has the wrong form.
-	CauseBadReply Cause = "bad_reply"
-	// CauseLength: the answer has more or fewer values than the request has
+	// causePrompt: the prompt of the state could not be rendered.
+	causePrompt cause = "prompt"
+	// causeUnreachable: the server did not answer, or the connection broke.
+	causeUnreachable cause = "unreachable"
+	// causeTimeout: the server did not answer within the timeout.
+	causeTimeout cause = "timeout"
+	// causeStatus: the HTTP status was not 200.
+	causeStatus cause = "status"
+	// causeBadReply: the answer, or this value in it, has the wrong form.
+	causeBadReply cause = "bad_reply"
+	// causeLength: the answer has more or fewer values than the request has
 	// states.
-	CauseLength Cause = "wrong_length"
-	// CauseNull: the server has no value for this state.
-	CauseNull Cause = "null"
-	// CauseNotFinite: the value is NaN or infinite.
-	CauseNotFinite Cause = "not_finite"
-	// CauseClosed: the client was closed before the answer came.
-	CauseClosed Cause = "closed"
+	causeLength cause = "wrong_length"
+	// causeNull: the server has no value for this state.
+	causeNull cause = "null"
+	// causeNotFinite: the value is NaN or infinite.
+	causeNotFinite cause = "not_finite"
+	// causeClosed: the client was closed before the answer came.
+	causeClosed cause = "closed"
 )
 
-// Error is a failed request or a missing value.
-type Error struct {
-	Why    Cause
+// missingError is a failed request or a missing value.
+type missingError struct {
+	Why    cause
 	Detail string
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("%s: %s", e.Why, e.Detail) }
+func (e *missingError) Error() string { return fmt.Sprintf("%s: %s", e.Why, e.Detail) }
 
-func bad(why Cause, format string, args ...any) *Error {
-	return &Error{why, fmt.Sprintf(format, args...)}
+func bad(why cause, format string, args ...any) *missingError {
+	return &missingError{why, fmt.Sprintf(format, args...)}
 }
 
 // Failures returns the number of missing values by cause.
@@ -49,7 +49,7 @@ func (c *Client) Failures() map[string]int {
 	return maps.Clone(c.failures)
 }
 
-func (c *Client) count(why Cause) {
+func (c *Client) count(why cause) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.failures[string(why)]++

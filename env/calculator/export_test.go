@@ -1,0 +1,3 @@
+package calculator
+
+type Problem = problem

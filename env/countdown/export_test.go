@@ -1,0 +1,5 @@
+package countdown
+
+type Truth = truth
+
+var Check = checkAnswer

@@ -1,0 +1,3 @@
+package expert
+
+var Action = actionOf

@@ -1,0 +1,6 @@
+package notes
+
+type (
+	Problem = problem
+	Truth   = truth
+)

@@ -1,0 +1,3 @@
+package parser
+
+var Leniencies = leniencies
