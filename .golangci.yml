@@ -37,13 +37,7 @@ linters:
         path: "^(\
           |agent/(agent|agent_test|anchor|apply|branch|branch_test|compact|compact_test|config|doc|env_test|player)\
           |agent/(replay|replies_test|reward|setup|template_test)\
-          |bench/(bodies|compare|compare_test|doc|engine|log_test|process|raw|raw_test|report|report_test|spread)\
-          |bench/(usage|usage_other|usage_unix|wire)\
-          |bench/fake/(answer|apply|bench_test|chain|chain_test|check|config|doc|example_test|fake_test|fault)\
-          |bench/fake/(fault_test|listen|logprobs|main|main_test|parse|reply|request|rule|rule_test|scan|scan_test)\
-          |bench/fake/(script|server|server_test|stats|stream|stream_test|utility)\
           |bench/fake/fakeserver/(main)\
-          |bench/trees/(compare|compare_test|doc|read)\
           |cmd/(doc|example_test)\
           |cmd/focus/(main)\
           |cmd/internal/cli/(bench|benchtinylm|benchtinylm_test|benchtrees|benchtrees_test|benchturns|complete)\
@@ -51,6 +45,9 @@ linters:
           |cmd/internal/cli/(exactness_test|inspect|inspectrun|inspecttree|keys_test|keysdoc_test|main|newenv|parse)\
           |cmd/internal/cli/(parse_test|parsecases|parsed|progress|progress_test|render|render_test|replay|run)\
           |cmd/internal/cli/(schema|serve|shown|signal_test|summary|summary_test|tail|tasks|tasks_test|verify|view)\
+          |cmd/internal/cli/bench/(bodies|compare|compare_test|doc|engine|log_test|process|raw|raw_test|report)\
+          |cmd/internal/cli/bench/(report_test|spread|usage|usage_other|usage_unix|wire)\
+          |cmd/internal/cli/bench/trees/(compare|compare_test|doc|read)\
           |cmd/internal/cli/doctor/(considered_test|doc|doctor_test|examine|golden_test|models_test|report)\
           |cmd/internal/cli/doctor/(rows_test|stops_test|template_test)\
           |cmd/internal/cli/evaluate/(doc|evaluate_test|result|stats|text)\
@@ -96,11 +93,11 @@ linters:
           |env/(abilities|arguments|bench_test|branching|budget|budget_test|directory|doc|entries|env|episode)\
           |env/(example_test|game_test|invoke|memory|opening_test|reply_test|round|split|split_test|step|task)\
           |env/(task_test|time_test|tool|toolenv|toolenv_test|utf8|utf8_test|workspace|workspace_test)\
-          |env/arith/(arith_test|doc|expr|parse)\
           |env/calculator/(calculator|calculator_test|config|doc|tools)\
           |env/countdown/(check|config|countdown|countdown_test|doc|solve)\
           |env/envtest/(branching|doc|envtest_test|family|hostile|once|play|run|sessions|sessions_test|workspaces)\
           |env/expert/(calculator|countdown|demo|doc|expert_test|family|folds|folds_test|notes|play)\
+          |env/internal/arith/(arith_test|doc|expr|parse)\
           |env/mcp/(config|connection|doc|lease|mcp|mcp_test|server_test)\
           |env/nemogym/(config|doc|lease|nemogym|nemogym_test|play|response|server_test)\
           |env/notes/(config|corpus|doc|notes|notes_test|tools|words|words_test)\
@@ -120,6 +117,9 @@ linters:
           |internal/client/hub/(request)\
           |internal/client/service/(client|doc|key|key_test|number)\
           |internal/config/(config_test|decode|doc|document|errors|plain|registry|schema|short)\
+          |internal/fake/(answer|apply|bench_test|chain|chain_test|check|config|doc|example_test|fake_test|fault)\
+          |internal/fake/(fault_test|listen|logprobs|main|main_test|parse|reply|request|rule|rule_test|scan)\
+          |internal/fake/(scan_test|script|server|server_test|stats|stream|stream_test|utility)\
           |internal/fault/suggest/(suggest)\
           |internal/resume/replies/(arrival|bench_test|damage_test|doc|frame|golden_test|header|key|load|log)\
           |internal/resume/replies/(log_test|reply|reply_test|scan|sent|sent_test|source|source_test|step|steps)\
@@ -136,23 +136,23 @@ linters:
           |parser/(minicpm5|minimax_m2|minimax_m3|mistral_new|mistral_old|object|olmo3|parser|phi4mini)\
           |parser/(property_test|pycall|pythonic|qwen3_xml|reasoning|registry|samples_test|schema|section|seed_oss)\
           |parser/(settings|span|step3|tagged|text|text_test|turn|typed|typed_test|unique|wrapped_test|xlam)\
-          |parser/parsertest/(doc|suite|vary|verdict)\
+          |parser/internal/parsertest/(doc|suite|vary|verdict)\
           |policy/(doc|errors|origin|policy|sampling|weights|weights_test)\
           |policy/internal/dialect/(buffer|check|numbers|reply_test|request_test|scan|vllmreply)\
           |policy/policytest/(ability|doc|folder|generate|policytest_test|run)\
           |policy/render/(adapt|bridge|chat|chat_test|chatml|chatml_test|decode|doc|draft|ending|example_test)\
           |policy/render/(export_test|families_test|folder|innerstops|limits|limits_test|load|reasoning|refuse_test)\
-          |policy/render/(renderer|sample|served|served_http|served_llama|served_llama_test|served_test|served_vllm)\
-          |policy/render/(served_wire|shorten|shorten_test|source|splice|template|template_test|tojson|tojson_test)\
-          |policy/render/(turns|values|warnings)\
+          |policy/render/(renderer|sample|shorten|shorten_test|source|splice|template|template_test|tojson)\
+          |policy/render/(tojson_test|turns|values|warnings)\
           |policy/render/exactness/(doc|exactness_test|files|line|templates|tokenizers)\
-          |policy/render/jinja/(args|ast|attr|bench_test|brace|chat|compare|compile|decode|decode_test|dict|doc)\
-          |policy/render/jinja/(errors|eval|example_test|exec|filters|filters_html|filters_items|filters_number)\
-          |policy/render/jinja/(filters_order|filters_select|filters_text|formatspec|fromgo|globals|golden_test)\
-          |policy/render/jinja/(iter|lexer|lexnumber|lexstring|limits_test|loop|macro|marks|methods|number|ops)\
-          |policy/render/jinja/(parse_expr|parse_postfix|parse_tags|parser|percent|pprint|pyunicode|repr|scope)\
-          |policy/render/jinja/(snippets_test|spans_test|state|str|strftime|strmethods|strmethods2|template)\
-          |policy/render/jinja/(template_test|tests|tojson|token|value|value_test|wrap)\
+          |policy/render/internal/jinja/(args|ast|attr|bench_test|brace|chat|compare|compile|decode|decode_test)\
+          |policy/render/internal/jinja/(dict|doc|errors|eval|example_test|exec|filters|filters_html|filters_items)\
+          |policy/render/internal/jinja/(filters_number|filters_order|filters_select|filters_text|formatspec|fromgo)\
+          |policy/render/internal/jinja/(globals|golden_test|iter|lexer|lexnumber|lexstring|limits_test|loop|macro)\
+          |policy/render/internal/jinja/(marks|methods|number|ops|parse_expr|parse_postfix|parse_tags|parser)\
+          |policy/render/internal/jinja/(percent|pprint|pyunicode|repr|scope|snippets_test|spans_test|state|str)\
+          |policy/render/internal/jinja/(strftime|strmethods|strmethods2|template|template_test|tests|tojson|token)\
+          |policy/render/internal/jinja/(value|value_test|wrap)\
           |policy/scripted/(bytes|doc|example_test|scripted)\
           |policy/server/(bench_test|buffer_test|constant|constant_test|example_test|fake_test|generate_test)\
           |policy/server/(main_test|probe_test|retry_test|stats)\
@@ -160,13 +160,11 @@ linters:
           |policy/tinylm/(kernels_amd64|kernels_arm64|kernels_noexp|kernels_notile|kernels_test|kv|load_test|math)\
           |policy/tinylm/(math_test|model|policy|policy_test|prefix|prefix_test|reference_test|request|safetensors)\
           |policy/tinylm/(sample|sample_test|worker)\
-          |policy/tokenizer/(added|bench_test|bpe|build|bytelevel|cachedecode|cachefile|class|config|cuts|decode)\
-          |policy/tokenizer/(decoding|dfa|doc|edits|encode_test|example_test|finders|golden_test|heap|jsonlist)\
-          |policy/tokenizer/(lists|load|load_test|match|merges|metaspace|nfc|normalize|pattern|pattern_class)\
-          |policy/tokenizer/(pattern_parse|pattern_print|pattern_test|patterns|pretokenize|property_test|runeset)\
-          |policy/tokenizer/(runetable|scan|scan_deepseek|scan_gpt|spans|spec|split|symbols|synthetic_test|tiktoken)\
-          |policy/tokenizer/(tiktoken_test|tokenizer|unicode16|vocab|wordcache)\
-          |policy/vllm/(capabilities|config|config_test|doc|example_test|live_test|policy)\
+          |policy/tokenizer/(added|bench_test|bpe|build|bytelevel|class|config|cuts|decode|decoding|dfa|doc|edits)\
+          |policy/tokenizer/(encode_test|example_test|finders|golden_test|heap|jsonlist|lists|load|load_test|match)\
+          |policy/tokenizer/(merges|metaspace|nfc|normalize|pattern|pattern_class|pattern_parse|pattern_print)\
+          |policy/tokenizer/(pattern_test|patterns|pretokenize|property_test|runeset|runetable|scan|scan_deepseek)\
+          |policy/tokenizer/(scan_gpt|spans|spec|split|symbols|synthetic_test|tokenizer|unicode16|vocab|wordcache)\
           |rollout/(action|branch|completion|doc|failure|hash_test|ids|list|message|part|region|rollout_test|state)\
           |rollout/(stop|task|tokens|turn)\
           |search/(arpo|arpo_selector|arpo_test|beam|beam_rank|beam_test|bestfirst|bestfirst_backup)\
