@@ -70,6 +70,12 @@ class FormsTest(Warned):
             with self.subTest(parameters), self.assertRaisesRegex(JobError, re.escape(line)):
                 self.scores(f"def score({parameters}): return {value}", [sample("yes", chat=True, answer="y")])
 
+    def test_a_lambda_among_others(self):
+        reward = "lambda completions: [(lambda c: c == 'yes')(c[0]['content']) for c in completions]"
+        source = f"score = dict(other=lambda completions: ['y' in completions[0]], own={reward},\n)['own']"
+        for chat in (False, True):
+            self.assertEqual(self.scores(source, [sample("yes", chat=chat)]), [1])
+
     def test_a_reward_without_a_source_needs_a_hint(self):
         source = 'exec(\'def score(completions): return [c[0]["content"] == "yes" for c in completions]\')'
         self.assertEqual(self.scores(source, [sample("yes", chat=True)]), [1])

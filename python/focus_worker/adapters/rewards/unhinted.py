@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import inspect
 import re
+from contextlib import suppress
 
 from ...boundary.hints import innermost
 from ...boundary.reward_texts import MESSAGES, TEXT
@@ -57,7 +58,8 @@ def forms_read(function: object, parameter: str) -> set[str] | None:
         return None if mentions_messages(reach.source()) else set()
     helpers = {code.co_name: node for code in reach.codes if (node := definition_of(code))}
     forms: set[str] = set()
-    Uses(helpers, forms, {parameter: COMPLETION if parameter in ("completion", "prompt") else BATCH}).read(own)
+    with suppress(RecursionError):  # a sum of a thousand texts is that deep
+        Uses(helpers, forms, {parameter: COMPLETION if parameter in ("completion", "prompt") else BATCH}).read(own)
     return forms
 
 
