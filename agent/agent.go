@@ -25,6 +25,8 @@ func (a *Agent) Start(ctx context.Context, task rollout.Task, branch string) (ro
 	}
 	s := rollout.NewState(task, start.Messages, start.Session.State, start.Session.Workspace)
 	s.Branch = branch
+	s.SeedTools = a.seedTools(&task, start.Tools)
+	s.Tools = s.SeedTools
 	if a.manager.initialize != nil {
 		if s, err = a.initialize(ctx, s); err != nil {
 			_ = start.Session.Close()

@@ -86,6 +86,10 @@ func (st *step) appendTurn(ctx context.Context, parsed *Taken, done *contexts.Ap
 		s.Messages = rollout.List[rollout.Message]{}.Append(withoutEditedIDs(s.Messages.AppendTo(nil), s, t.ContextVersion)...)
 		st.recordRewrite(rollout.Rewrite{Effect: done.Effect, Manager: rollout.ByModel, Before: t.Context.Len()})
 	}
+	if asked != nil {
+		a.takeTools(s, asked.Turns...)
+	}
+	a.takeTools(s, t)
 	// A chunk of a move is free, unless the game has answered it. The limit ends one that the manager never continues.
 	if a.segments != nil && t.LeavesReplyOpen() && len(t.Transition.Observations) == 0 && sampledInReply(s) < st.maxTokens {
 		s.FreeSteps++

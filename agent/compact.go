@@ -100,6 +100,8 @@ func (st *step) fold(ctx context.Context, m *compactor, why contexts.Reason) err
 	if err := st.takeSession(c.Asked); err != nil {
 		return err
 	}
+	// The tools that a sub-agent has left count once its turns have joined the rollout, however the fold ends.
+	defer st.agent.takeTools(st.state, c.Asked.Turns...)
 	if err != nil {
 		return st.takeFailure(ctx, m, c, err)
 	}
@@ -213,7 +215,7 @@ func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compacti
 	a, s := st.foldingAgent(asked), st.state
 	c := &contexts.Compaction{
 		Seed: editable(slices.Clone(s.Seed)), State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: branchdata.AtPosition(s, m.position), Reason: why,
-		Prompt: st.prompt.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: st.window.limit - st.tokensForReply(st.window), MaxSequence: st.window.limit,
+		Prompt: st.prompt.Tokens, Tools: a.toolsIn(s), MaxPrompt: st.window.limit - st.tokensForReply(st.window), MaxSequence: st.window.limit,
 		Asked: asked, Instructions: st.instructions,
 	}
 	if last := lastInRow(s); last != nil && st.response.limit > 0 {
@@ -256,6 +258,7 @@ func folds(s *rollout.State, turns []*rollout.Turn, replaced rollout.Span, accep
 	for i, t := range turns {
 		c := *t
 		c.Tag, c.ContextVersion, c.Covers = rollout.TagFold, s.ContextVersion, 0
+		c.ToolChanges = s.ToolChanges
 		if t.Kind() != rollout.SubAgentAction {
 			c.Transition = nil
 		}
@@ -263,7 +266,8 @@ func folds(s *rollout.State, turns []*rollout.Turn, replaced rollout.Span, accep
 		if !t.InPlace {
 			c.Fold = sharingQuotes(t.Fold, s.Messages)
 		} else if last := s.Last(); last != nil && t.Extends(last) {
-			c.ContextVersion = last.ContextVersion // an earlier manager of a list may have made a newer one
+			// An earlier manager of a list, or a change of tools, may have made a newer version.
+			c.ContextVersion, c.ToolChanges = last.ContextVersion, last.ToolChanges
 		}
 		out[i] = &c
 	}

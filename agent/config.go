@@ -15,6 +15,7 @@ import (
 	"focus/env"
 	"focus/internal/config/unmade"
 	"focus/internal/resume/replies"
+	"focus/internal/turn/content"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -185,7 +186,10 @@ type Agent struct {
 	manager *abilities
 	// followsGiven says that the replies come from a solved conversation.
 	followsGiven bool
-	tools        []rollout.ToolSchema
+	// tools are the usual ones of the environment, and then those of the manager.
+	tools []rollout.ToolSchema
+	// gotTools says that the environment has named tools in the rollout, although it has declared none.
+	gotTools bool
 	// can and envCan are what the policy and the environment can do.
 	can    policy.Abilities
 	envCan env.Abilities
@@ -292,7 +296,7 @@ func (a *Agent) check() error {
 	}
 	errs = append(errs, a.manager.faults...)
 	if a.hasTools() && !slices.Contains(c.Parser.Abilities().Kinds, rollout.ActionToolCalls) {
-		errs = append(errs, fmt.Errorf("the model has tools (%s), but the parser does not read tool calls: remove the parser from the job, and one that fits is chosen, or name another one", cmp.Or(toolNames(a.tools), "those of the tasks")))
+		errs = append(errs, fmt.Errorf("the model has tools (%s), but the parser does not read tool calls: remove the parser from the job, and one that fits is chosen, or name another one", cmp.Or(content.ToolNames(a.tools), "those of the tasks")))
 	}
 	if a.can.Decode == nil {
 		errs = append(errs, fmt.Errorf("the policy %T cannot decode ids, so its replies cannot be parsed", c.Policy))
@@ -319,14 +323,6 @@ func kinds(p parser.Parser) string {
 	return strings.Join(names, " and ")
 }
 
-func toolNames(tools []rollout.ToolSchema) string {
-	names := make([]string, len(tools))
-	for i, t := range tools {
-		names[i] = t.Name
-	}
-	return strings.Join(names, ", ")
-}
-
 // Policy returns the policy.
 func (a *Agent) Policy() policy.Policy { return a.cfg.Policy }
 
@@ -348,17 +344,3 @@ func (a *Agent) BranchPoints() rollout.BranchPoints { return a.cfg.BranchPoints 
 // Dialect names the parser if it was chosen by the model's chat template;
 // otherwise it is empty.
 func (a *Agent) Dialect() string { return a.dialect }
-
-// Tools returns what the model may call in every task: the tools of the environment,
-// then those of the context manager.
-func (a *Agent) Tools() []rollout.ToolSchema { return a.tools }
-
-// ToolsOf returns what the model may call in a task.
-func (a *Agent) ToolsOf(t rollout.Task) []rollout.ToolSchema {
-	if !a.cfg.RowTools || len(t.Tools) == 0 {
-		return a.tools
-	}
-	return slices.Concat(t.Tools, a.tools)
-}
-
-func (a *Agent) hasTools() bool { return len(a.tools) > 0 || a.cfg.RowTools }

@@ -56,8 +56,7 @@ func (st *step) textForEnv(taken *Taken) (*string, error) {
 	}
 	// The environment gets the task's first prompt, without the tools of a context manager. With the current prompt,
 	// the same replies would get different rewards under different managers.
-	tools := a.ToolsOf(s.Task)
-	first, err := a.cfg.Policy.Prepare(s.Seed, tools[:len(tools)-len(a.manager.tools)])
+	first, err := a.cfg.Policy.Prepare(s.Seed, a.toolsOfEnv(&s.Task, s.SeedTools))
 	if err != nil {
 		return nil, fmt.Errorf("render the prompt for env.text: %w", err)
 	}

@@ -16,7 +16,7 @@ func (a *Agent) foldConversation(s *rollout.State) *rollout.FoldConversation {
 	if a.cfg.tag != rollout.TagFold {
 		return nil
 	}
-	c := &rollout.FoldConversation{Tools: a.ToolsOf(s.Task), MaxTokens: a.cfg.MaxTokens}
+	c := &rollout.FoldConversation{Tools: a.toolsIn(s), MaxTokens: a.cfg.MaxTokens}
 	for _, m := range s.Messages.All() {
 		m = m.Whole()
 		c.Contents = append(c.Contents, []string{m.Content})

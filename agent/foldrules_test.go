@@ -13,6 +13,7 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/envtest"
+	"focus/internal/turn/content"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -160,7 +161,7 @@ type shouting struct{ parser.Parser }
 
 func (p shouting) Parse(r parser.Reply) parser.Parsed {
 	parsed := p.Parser.Parse(r)
-	parsed.Message.Content = strings.ToUpper(parsed.Message.Content) + toolNames(r.Tools)
+	parsed.Message.Content = strings.ToUpper(parsed.Message.Content) + content.ToolNames(r.Tools)
 	return parsed
 }
 

@@ -34,7 +34,7 @@ func (st *step) measureKept(old rollout.List[rollout.Message], tokens int) (kept
 	if kept == 0 {
 		return 0, tokens
 	}
-	rest, err := st.agent.cfg.Policy.Prepare(slices.Delete(messages, from, to), st.agent.ToolsOf(s.Task))
+	rest, err := st.agent.cfg.Policy.Prepare(slices.Delete(messages, from, to), st.agent.toolsIn(s))
 	if err != nil {
 		// The template refuses the context without the kept messages, so all its tokens count as lasting.
 		return 0, tokens

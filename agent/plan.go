@@ -44,8 +44,8 @@ const maskedEffect = "masked"
 
 // currentPlan returns the fold that is planned for the rollout, or nil.
 //
-// A plan outlasts masking, which moves no message, and removes only what the model has read. Any other rewrite ends
-// the plan, because it may have removed something that the notes must not have.
+// A plan outlasts masking, which moves no message, and removes only what the model has read. It also outlasts a change
+// of tools. Any other rewrite ends the plan, because it may have removed something that the notes must not have.
 func (st *step) currentPlan() *plan {
 	s := st.state
 	p := branchdata.Get[*plan](s)
@@ -56,7 +56,8 @@ func (st *step) currentPlan() *plan {
 	for i := p.from.Rollout.Rewrites.Len(); i < s.Rewrites.Len() && s.Rewrites.At(i).Effect == maskedEffect; i++ {
 		maskings++
 	}
-	if p.from.Rollout.ContextVersion+maskings != s.ContextVersion {
+	toolChanges := s.ToolChanges - p.from.Rollout.ToolChanges
+	if p.from.Rollout.ContextVersion+maskings+toolChanges != s.ContextVersion {
 		return nil
 	}
 	return p

@@ -12,6 +12,10 @@ import (
 // prepare renders the next prompt of the step, finds the part of the reply that exists already, and
 // counts both in the budget.
 func (st *step) prepare() (err error) {
+	st.agent, err = st.agent.readingCalls(st.state)
+	if err != nil {
+		return err
+	}
 	a, s := st.agent, st.stateToAnswer()
 	if st.open {
 		st.reply = heldReply(s, a.heldSegment(s))
@@ -50,7 +54,7 @@ func (a *Agent) render(s *rollout.State) (policy.Prompt, error) {
 		// The given turns count as sampled ones here, so that the prompt continues their exact ids.
 		s = new(s.WithTurn(s.Given...))
 	}
-	p, err := a.cfg.Context.Prepare(*s, a, a.ToolsOf(s.Task))
+	p, err := a.cfg.Context.Prepare(*s, a, a.toolsIn(s))
 	if err == nil && a.can.CheckPictures == nil && !p.Tokens.HasPictures() {
 		err = refusePictures(s)
 	}
@@ -91,7 +95,7 @@ func (st *step) oversized() bool {
 		short := *s
 		short.Messages = rollout.List[rollout.Message]{}.Append(messages...)
 		// An error is ignored here, because rendering the whole prompt reports it later.
-		p, _ := a.cfg.Context.Prepare(short, a, a.ToolsOf(s.Task))
+		p, _ := a.cfg.Context.Prepare(short, a, a.toolsIn(s))
 		return p.Tokens.Len()
 	})
 }

@@ -135,9 +135,9 @@ func (a *Agent) finalChunk(ids []rollout.TokenID, reply parser.Reply, sent strin
 }
 
 // parseUnfinished parses an unfinished reply as if it ended with the given segment.
-func (a *Agent) parseUnfinished(task *rollout.Task, last *rollout.Turn) rollout.TokenChunk {
+func (a *Agent) parseUnfinished(last *rollout.Turn) rollout.TokenChunk {
 	o := replyUpTo(last)
-	reply := parser.Reply{Tokens: o.soFar(), Finish: last.Finish, Matched: -1, Tools: a.ToolsOf(*task)}
+	reply := parser.Reply{Tokens: o.soFar(), Finish: last.Finish, Matched: -1, Tools: last.Tools}
 	reply.Text, reply.Ends = a.can.Decode(reply.Tokens)
 	return a.finalChunk(nil, reply, a.promptTail(o.ids.Truncate(o.start)))
 }
@@ -153,7 +153,7 @@ func (a *Agent) settleOpenReply(s *rollout.State) {
 	if last == nil || last.Reply == nil || !last.LeavesReplyOpen() {
 		return
 	}
-	final := a.parseUnfinished(&s.Task, last)
+	final := a.parseUnfinished(last)
 	s.Settled = new(*s.Settled)
 	s.Settled.Action = final
 	// If the environment has answered the segment, the conversation ends with that answer and stays as it is. Otherwise

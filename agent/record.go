@@ -12,6 +12,7 @@ import (
 func (st *step) hold(taken *Taken) {
 	s, t := st.stateToAnswer(), taken.Turn
 	t.Before = s.Appended()
+	t.Tools = st.agent.toolsIn(s)
 	t.Reply = new(taken.Message)
 	if st.open {
 		t.Reply.Earlier = st.earlierSegments()
@@ -26,7 +27,7 @@ func (st *step) hold(taken *Taken) {
 	s.FreeSteps++
 	countDropped(s, taken.Dropped)
 	t.Transition = &rollout.Transition{Action: taken.Action, ByManager: true}
-	t.ContextVersion = s.ContextVersion
+	t.ContextVersion, t.ToolChanges = s.ContextVersion, s.ToolChanges
 	t.Covers = s.Messages.Len()
 	*st.state = s.WithTurn(t)
 }
@@ -49,6 +50,7 @@ func (st *step) record(to *rollout.State, parsed *Taken) {
 	s, p := st.stateToAnswer(), st.prompt
 	a.numberCalls(s, parsed)
 	t.Before = s.Appended()
+	t.Tools = st.agent.toolsIn(s)
 	t.Reply = new(parsed.Message)
 	if st.open {
 		// The whole reply takes the place of its segments.
@@ -63,13 +65,13 @@ func (st *step) record(to *rollout.State, parsed *Taken) {
 	if isSegment && !chunk.Final && a.answers != nil && a.segments == nil && st.finalAnswer && st.steps.left() == 1 {
 		// This chunk uses the last step, so the request for a final answer comes next. The unfinished reply is parsed
 		// as if it ended here.
-		chunk = a.parseUnfinished(&s.Task, t)
+		chunk = a.parseUnfinished(t)
 	}
 	if chunk.Final {
 		*t.Reply = asParsed(*t.Reply, chunk)
 		parseLastMessage(to, chunk)
 	}
-	t.ContextVersion = s.ContextVersion
+	t.ContextVersion, t.ToolChanges = s.ContextVersion, s.ToolChanges
 	t.Covers = to.Messages.Len()
 	t.Fold = a.foldConversation(to)
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,7 +131,9 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 	if s.Given != nil || a.envCan.ObservationHash == nil {
 		differs = a.differsFromGiven
 	}
-	if err := differs(&rollout.Transition{Observations: s.Seed}, &rollout.Transition{Observations: start.Messages}); err != nil {
+	recorded := &rollout.Transition{Observations: s.Seed, Tools: s.SeedTools}
+	replayed := &rollout.Transition{Observations: start.Messages, Tools: a.seedTools(&s.Task, start.Tools)}
+	if err := cmp.Or(differsInTools(recorded.Tools, replayed.Tools), differs(recorded, replayed)); err != nil {
 		err.Task, err.Turn = s.Task.ID, -1
 		return s, err
 	}
@@ -202,7 +205,7 @@ func (a *Agent) replayStep(ctx context.Context, session env.Session, recorded *r
 		want, _ := replay.Excerpts(textOf(recorded), "")
 		return next, &ReplayError{Want: want, Got: "the end of the episode"}
 	}
-	if err := differs(recorded, tr); err != nil {
+	if err := cmp.Or(differsInTools(recorded.Tools, tr.Tools), differs(recorded, tr)); err != nil {
 		return next, err
 	}
 	return next, nil
@@ -228,6 +231,9 @@ func textOf(t *rollout.Transition) string {
 	texts := make([]string, len(t.Observations))
 	for i, m := range t.Observations {
 		texts[i] = content.Comparable(m)
+	}
+	for _, tool := range t.Tools {
+		texts = append(texts, tool.Name+": "+tool.Description+" "+string(tool.Parameters))
 	}
 	return strings.Join(texts, "\n")
 }

@@ -21,7 +21,7 @@ const scoresAtOnce = 64
 // Score returns the logprobs that the policy gives to the reply of each request, with the chat template and the tools
 // of a task. It changes no rollout. In a job, scores are logged and counted. See [Scorer.Score] for the rules.
 func (a *Agent) Score(ctx context.Context, task rollout.Task, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error) {
-	s := Scorer{Policy: a.cfg.Policy, Task: task, Tools: a.ToolsOf(task), Log: a.cfg.scoreLog, Count: a.cfg.countScores}
+	s := Scorer{Policy: a.cfg.Policy, Task: task, Tools: a.withManagerTools(&task, nil), Log: a.cfg.scoreLog, Count: a.cfg.countScores}
 	// In a job, the log of replies names the policy to ask. That policy waits while a trainer moves weights.
 	if source, ok := a.cfg.Replies.(interface{ Policy() policy.Policy }); ok {
 		s.Policy = source.Policy()

@@ -140,10 +140,12 @@ func (s Scorer) toolsOf(r rollout.ScoreRequest) []rollout.ToolSchema {
 	switch {
 	case r.NoTools:
 		return nil
+	case r.Tools != nil:
+		return r.Tools
 	case len(r.Turns) > 0 && r.Turns[0].Fold != nil:
 		return r.Turns[0].Fold.Tools
-	case len(r.Turns) > 0 && r.Turns[0].Conversation != nil:
-		return r.Turns[0].Conversation.Tools
+	case len(r.Turns) > 0:
+		return r.Turns[0].ToolsOr(s.Tools)
 	}
 	return s.Tools
 }

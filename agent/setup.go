@@ -6,7 +6,7 @@ import (
 	"focus/rollout"
 )
 
-// SetupError says that the context manager cannot work with the environment, for
+// SetupError says that the context manager or the parser cannot work with the environment, for
 // example because a counter for its trigger is missing. Another try does not
 // help.
 type SetupError struct {

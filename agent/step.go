@@ -75,7 +75,7 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 			refusal = err
 			st.refused = true
 		case fold:
-			m, version := &st.compactors[d.candidate], st.state.ContextVersion
+			m, rewrites := &st.compactors[d.candidate], st.state.Rewrites.Len()
 			failures := st.foldFailuresOf(m)
 			err := st.fold(ctx, m, d.reason)
 			if errors.Is(err, errOnlyAsked) {
@@ -83,7 +83,7 @@ func (st *step) run(ctx context.Context, reply func(context.Context) error) erro
 				// new step must decide.
 				err = nil
 			}
-			if err == nil && st.state.ContextVersion == version && !st.repeatsAtOnce(m, failures) {
+			if err == nil && st.state.Rewrites.Len() == rewrites && !st.repeatsAtOnce(m, failures) {
 				st.noteQuestion(m, d)
 			}
 			if !errors.Is(err, contexts.ErrDeclined) {

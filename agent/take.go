@@ -108,7 +108,7 @@ type exchange struct {
 func (st *step) newExchange() *exchange {
 	a, s := st.agent, st.state
 	// The reply keeps its stop string, because the model wrote it, and environments look for it, as for "</search>".
-	r := Request{Place: strconv.Itoa(s.Len()), Prompt: st.prompt, Tools: a.ToolsOf(s.Task), Before: s.Backward(), Stop: a.cfg.Stop, KeepStop: true}
+	r := Request{Place: strconv.Itoa(s.Len()), Prompt: st.prompt, Tools: a.toolsIn(s), Before: s.Backward(), Stop: a.cfg.Stop, KeepStop: true}
 	if q := a.cfg.question; q != nil {
 		r.Place = strconv.Itoa(s.Len() + q.skipped)
 	}

@@ -42,7 +42,13 @@ type taskParsers struct {
 	// given is the parser as the caller has configured it, before it was fitted to a chat template. It may be nil.
 	given parser.Parser
 	mu    sync.Mutex
-	by    map[string]chosenParsers
+	by    map[parserNeeds]chosenParsers
+}
+
+// parserNeeds has what the choice of a parser depends on.
+type parserNeeds struct {
+	kwargs string
+	calls  bool
 }
 
 type chosenParsers struct{ replies, answers parser.Parser }
@@ -54,9 +60,9 @@ const maxTaskParsers = 256
 // chooseParserAgain fits the parser to the template of a task. A variable can choose the form of calls, and
 // a template may show the markers of its reasoning only with enable_thinking.
 func (a *Agent) chooseParserAgain(kwargs string) error {
-	known := a.parsers
+	known, needs := a.parsers, parserNeeds{kwargs, a.hasTools()}
 	known.mu.Lock()
-	chosen, ok := known.by[kwargs]
+	chosen, ok := known.by[needs]
 	known.mu.Unlock()
 	if ok {
 		a.cfg.Parser, a.answers = chosen.replies, chosen.answers
@@ -69,8 +75,8 @@ func (a *Agent) chooseParserAgain(kwargs string) error {
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if known.by == nil || len(known.by) >= maxTaskParsers {
-		known.by = map[string]chosenParsers{}
+		known.by = map[parserNeeds]chosenParsers{}
 	}
-	known.by[kwargs] = chosenParsers{a.cfg.Parser, a.answers}
+	known.by[needs] = chosenParsers{a.cfg.Parser, a.answers}
 	return nil
 }

@@ -22,7 +22,7 @@ func (st *step) writeTurn(reply rollout.Message) (*Taken, error) {
 	if a.hasControlToken(reply) {
 		return nil, errors.New("the reply has the text of a control token")
 	}
-	tools := a.ToolsOf(s.Task)
+	tools := a.toolsIn(s)
 	sent := a.promptTail(st.prompt.Tokens)
 	reader := a.wholeParser()
 	closing := reader.Abilities().Reasoning.Close

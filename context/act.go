@@ -3,6 +3,7 @@ package contexts
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"focus/env"
@@ -67,6 +68,16 @@ func (c *Compaction) Act(ctx context.Context, t *rollout.Turn) (_ []rollout.Mess
 	return answered.Observations, nil
 }
 
+// TaskTools returns the tools that the environment offers now, which is after the last call of [Compaction.Act].
+func (c *Compaction) TaskTools() []rollout.ToolSchema {
+	for _, t := range slices.Backward(c.Asked.inOrder()) {
+		if t.Transition != nil && t.Transition.Tools != nil {
+			return t.Transition.Tools
+		}
+	}
+	return c.Agent.Env().Abilities().ToolsIn(&c.Rollout)
+}
+
 // notRun returns the observations for a sub-agent's action that is not run, because the rollout has no steps left.
 func notRun(action rollout.Action) (answers []rollout.Message) {
 	calls, ok := action.(rollout.Calls)
@@ -84,7 +95,7 @@ func notRun(action rollout.Action) (answers []rollout.Message) {
 func (c OperationCall) Compaction() *Compaction {
 	rs := c.Rollout
 	return &Compaction{
-		Seed: rs.Seed, State: rs.Env, Workspace: rs.Workspace, Rollout: rs, Agent: c.Agent, Tools: c.Agent.Tools(),
+		Seed: rs.Seed, State: rs.Env, Workspace: rs.Workspace, Rollout: rs, Agent: c.Agent, Tools: c.Agent.Tools(rs),
 		Asked: branchdata.Get[*Asked](&rs), ofOperation: true,
 	}
 }

@@ -38,7 +38,7 @@ type Question struct {
 	// [Compaction.Act]. Setting them implies Separate.
 	Tools []rollout.ToolSchema
 	// Acts says that the reply may go to [Compaction.Act], so its calls must not repeat the ids of the rollout's calls.
-	// It implies Separate. Tools then defaults to the tools of the environment.
+	// It implies Separate. Tools then defaults to [Compaction.TaskTools].
 	Acts bool
 	// Order says whether other questions can run at the same time. Default: [InOrder] in the goroutine in which the agent
 	// has called the manager, and [Parallel] in any other. Set it, so that a wrapper with a goroutine changes no row.
@@ -181,7 +181,7 @@ func (c *Compaction) complete(q *Question) error {
 	q.MaxTokens = cmp.Or(q.MaxTokens, c.QuestionTokens())
 	q.Separate = c.isSeparate(q)
 	if q.Acts && q.Tools == nil {
-		q.Tools = c.Agent.Env().Abilities().Tools
+		q.Tools = c.TaskTools()
 	}
 	return nil
 }
@@ -251,6 +251,9 @@ func (c *Compaction) startSeparate(earlier []*rollout.Turn, q *Question) (from *
 		from = earlier[n-1]
 	}
 	tools = q.Tools
+	if from != nil && from.Fold != nil && tools != nil && !content.SameTools(tools, from.Fold.Tools) {
+		from = nil // the old ids show other tools
+	}
 	if tools == nil && c.beginsLive(q.Messages, c.Live().Len()) {
 		tools = c.Tools
 	}

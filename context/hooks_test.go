@@ -105,7 +105,7 @@ func TestEveryHookIsCalled(t *testing.T) {
 	require.IsType(t, a, c.Agent, "a copy of the agent, which records what is derived from it")
 	require.Same(t, a.Policy(), c.Agent.Policy())
 	require.Same(t, a.Env(), c.Agent.Env())
-	require.Equal(t, a.Tools(), c.Agent.Tools())
+	require.Equal(t, a.Tools(rollout.State{}), c.Agent.Tools(c.Rollout))
 	require.Equal(t, 1, c.Rollout.Len(), "the checkpoint it starts from")
 	require.Equal(t, contexts.ReasonThreshold, c.Reason)
 
@@ -128,7 +128,7 @@ func TestDefaultsOfAManager(t *testing.T) {
 	require.False(t, contexts.Manages(plain{}))
 	a := playing(t, envConfig{Want: "7", RoundCalls: 1}, plain{}, 1, look("a"), "7")
 	require.Equal(t, rollout.SparseCheckpoints{}, a.BranchPoints())
-	require.Len(t, a.Tools(), 1, "no tools of the manager's")
+	require.Len(t, a.Tools(rollout.State{}), 1, "no tools of the manager's")
 	s := play(t, a)
 	require.Equal(t, rollout.StopAnswered, s.Reason(), "a final-answer turn")
 	require.Equal(t, 2, s.TurnsTaken())

@@ -19,7 +19,11 @@ func (q *inquiry) askInPlace(ctx context.Context, request string, tokens int) (r
 	c := q.c
 	last, live := c.liveConversation()
 	messages := append(slices.Clip(live), rollout.User(request))
-	first, err := appendTo(last, messages, c.Tools, c.Agent)
+	tools := c.Tools
+	if last != nil && last.ToolChanges != c.Rollout.ToolChanges {
+		tools = last.Tools // the notes continue its ids, which show the tools from before the change
+	}
+	first, err := appendTo(last, messages, tools, c.Agent)
 	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
 		return rollout.State{}, errNotInPlace
 	}
@@ -29,7 +33,7 @@ func (q *inquiry) askInPlace(ctx context.Context, request string, tokens int) (r
 	if c.MaxSequence > 0 && first.Tokens.Len()+tokens > c.MaxSequence {
 		return rollout.State{}, errNotInPlace
 	}
-	q.env.shown = c.Tools
+	q.env.shown = tools
 	q.prompts = appending{first: first}
 	q.inPlace = true
 	end, err := q.ask(ctx, messages)

@@ -22,7 +22,7 @@ func (c *Compaction) replies() (positions []int) {
 // hasTaskTools reports whether the environment has tools. Without them, its observations are messages of the user.
 func (c *Compaction) hasTaskTools() bool {
 	can := c.Agent.Env().Abilities()
-	return len(can.Tools) > 0 || can.RowTools && len(c.Rollout.Task.Tools) > 0
+	return len(can.Tools) > 0 || can.ToolsVary || c.Rollout.Tools != nil || can.RowTools && len(c.Rollout.Task.Tools) > 0
 }
 
 // afterLastReply returns where the messages begin that the model has not read.

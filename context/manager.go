@@ -254,8 +254,8 @@ type Agent interface {
 	Abilities() policy.Abilities
 	Env() env.Env
 	Sampling() rollout.SamplingParams
-	// Tools returns the environment's tools, followed by the manager's.
-	Tools() []rollout.ToolSchema
+	// Tools returns the environment's tools in the next turn of a rollout, followed by the manager's.
+	Tools(rs rollout.State) []rollout.ToolSchema
 	// Derive returns a copy of the agent that plays in another environment.
 	Derive(w env.Env, d Derivation) (Runner, error)
 }

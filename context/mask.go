@@ -74,12 +74,12 @@ func (*MaskObservations) costsNoStep() {}
 func (m *MaskObservations) CompactsOnOverflow() bool { return m.HasTrigger() }
 
 // Rehearse refuses a name in KeepTools that no tool has. If the tasks bring their own tools, any name is accepted.
-func (m *MaskObservations) Rehearse(_ context.Context, _ rollout.State, a Agent) error {
-	if a.Env().Abilities().RowTools {
+func (m *MaskObservations) Rehearse(_ context.Context, rs rollout.State, a Agent) error {
+	if can := a.Env().Abilities(); can.RowTools || can.ToolsVary || rs.Tools != nil {
 		return nil
 	}
 	var names []string
-	for _, tool := range a.Tools() {
+	for _, tool := range a.Tools(rs) {
 		names = append(names, tool.Name)
 	}
 	for _, name := range m.cfg.keepTools() {

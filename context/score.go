@@ -3,6 +3,7 @@ package contexts
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"focus/rollout"
 )
@@ -27,6 +28,12 @@ func (c *Compaction) Score(ctx context.Context, requests ...rollout.ScoreRequest
 	s, ok := a.(scorer)
 	if !ok {
 		return nil, fmt.Errorf("score: the agent %T has no method Score: use one of agent.New", a)
+	}
+	requests = slices.Clone(requests)
+	for i, r := range requests {
+		if r.Tools == nil && len(r.Turns) == 0 {
+			requests[i].Tools = c.Agent.Tools(c.Rollout)
+		}
 	}
 	return s.Score(ctx, c.Rollout.Task, requests...)
 }

@@ -83,8 +83,8 @@ func (m *ContextTools) Schemas() []rollout.ToolSchema {
 // Initialize returns an error if an operation has the name of one of the task's tools.
 func (m *ContextTools) Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
 	seen := map[string]bool{}
-	for _, t := range a.Tools() {
-		if seen[t.Name] {
+	for _, t := range a.Tools(rs) {
+		if _, isOwn := m.find(t.Name); isOwn && seen[t.Name] {
 			return rs, fmt.Errorf("context tools on task %s: two tools are named %q", rs.Task.ID, t.Name)
 		}
 		seen[t.Name] = true

@@ -28,10 +28,7 @@ func (t Tree) build() (Rows, error) {
 	if err != nil {
 		return out, err
 	}
-	tools, err := encodeTools(t.Tools)
-	if err != nil {
-		return out, fmt.Errorf("tools: %w", err)
-	}
+	tools := &toolColumn{}
 	severalNames := hasSeveralNames(edges)
 	owned := map[*rollout.Turn]bool{}
 	outlines := outline.Writer{Text: t.Text}

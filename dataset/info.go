@@ -170,6 +170,9 @@ type VolatileInfo struct {
 	Outline json.RawMessage `json:"outline,omitempty"`
 	// Rewrites has the rewrites of the context that follow a turn of this row, in order.
 	Rewrites []RewriteInfo `json:"rewrites,omitempty"`
+	// ToolChanges counts how often the environment had changed its tools before the last turn of this row. Each
+	// change has begun a context version, and is no fold.
+	ToolChanges int `json:"tool_changes,omitempty"`
 }
 
 // DiffInfo is the change of one file.

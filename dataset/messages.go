@@ -2,9 +2,11 @@ package dataset
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/goccy/go-json"
 
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 
@@ -112,6 +114,27 @@ func jsonCalls(calls []rollout.ToolCall) []rollout.ToolCall {
 		out = append(out, c)
 	}
 	return out
+}
+
+// toolColumn lets the rows of a tree share the JSON of equal tools.
+type toolColumn struct{ known []encodedTools }
+
+type encodedTools struct {
+	tools []rollout.ToolSchema
+	text  json.RawMessage
+}
+
+func (c *toolColumn) of(tools []rollout.ToolSchema) (json.RawMessage, error) {
+	for _, known := range slices.Backward(c.known) {
+		if content.SameTools(known.tools, tools) {
+			return known.text, nil
+		}
+	}
+	text, err := encodeTools(tools)
+	if err == nil {
+		c.known = append(c.known, encodedTools{tools, text})
+	}
+	return text, err
 }
 
 // encodeTools writes the tools that the model has, or nil if it has none.

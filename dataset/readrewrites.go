@@ -20,10 +20,23 @@ func RewritesOf(rows []*Sample) [][]RewriteInfo {
 			out[i] = slices.DeleteFunc(slices.Clone(v.Rewrites), func(r RewriteInfo) bool { return r.Turn < NoTurn || r.Turn >= len(s.Info.Turns) })
 		}
 	}
-	if !stored {
+	// Only the agent loop counts changes of tools, and it stores all its folds.
+	if !stored && !slices.ContainsFunc(rows, func(s *Sample) bool { return s.toolChanges() > 0 }) {
 		inferRewrites(rows, out)
 	}
 	return out
+}
+
+// AfterFold reports whether the context was rewritten before the last turn of the row.
+func (s *Sample) AfterFold() bool {
+	return slices.ContainsFunc(s.Spans, func(at Span) bool { return int(at.ContextVersion) > s.toolChanges() })
+}
+
+func (s *Sample) toolChanges() int {
+	if s.Info.Volatile == nil {
+		return 0
+	}
+	return s.Info.Volatile.ToolChanges
 }
 
 // inferRewrites finds the folds in rows that store none. It adds to out each accepted fold, and each new context

@@ -19,9 +19,8 @@ type builtRow struct {
 // rolloutRows builds the rows of one rollout.
 type rolloutRows struct {
 	Tree
-	task TaskInfo
-	// tools has the tools of the tree as JSON.
-	tools json.RawMessage
+	task  TaskInfo
+	tools *toolColumn
 	// branch has the nodes from the root to end, where the rollout ended.
 	branch []int32
 	end    Checkpoint
@@ -93,7 +92,7 @@ func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 		if err := r.fillMessages(s, list); err != nil {
 			return err
 		}
-		s.Tools, err = encodeTools(c.Tools)
+		s.Tools, err = r.tools.of(c.Tools)
 		return err
 	}
 	if err := r.describeTask(s, turns[:len(s.turnsOfMessages())]); err != nil {
@@ -106,7 +105,7 @@ func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 }
 
 // describeTask writes the state's own conversation up to the last of the turns. It writes nothing for those of a fold.
-func (r *rolloutRows) describeTask(s *Sample, turns []*rollout.Turn) error {
+func (r *rolloutRows) describeTask(s *Sample, turns []*rollout.Turn) (err error) {
 	last := turns[len(turns)-1]
 	if last.Agent != "" {
 		return nil // the state has only the conversation of the main agent
@@ -115,7 +114,10 @@ func (r *rolloutRows) describeTask(s *Sample, turns []*rollout.Turn) error {
 	if list == nil {
 		return nil
 	}
-	s.Tools = r.tools
+	s.Tools, err = r.tools.of(last.ToolsOr(r.Tools))
+	if err != nil {
+		return fmt.Errorf("tools: %w", err)
+	}
 	s.noteReplies(turns, list)
 	r.described, r.describedRow = list, s.Row
 	return r.fillMessages(s, list)
@@ -179,6 +181,9 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	}
 	if v.FailureDetail != "" || v.EnvFailure != nil || v.RewardFailures != nil || v.Report != "" || v.Output != "" || v.Diffs != nil || v.Metrics != nil {
 		s.Info.Volatile = &v
+	}
+	if n := region.Turns[len(region.Turns)-1].ToolChanges; n > 0 {
+		s.volatile().ToolChanges = n
 	}
 	if last && r.kept != nil {
 		s.volatile().ApartAt = r.start

@@ -15,7 +15,7 @@ type Tree struct {
 	ID    rollout.TreeID
 	Group rollout.GroupID
 	Task  rollout.Task
-	// Tools are what the model could call in this task.
+	// Tools are what the model could call in the turns that do not record their own.
 	Tools []rollout.ToolSchema
 	// OutcomeAdaptive says that the search used rewards or values to choose.
 	OutcomeAdaptive bool

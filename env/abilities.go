@@ -2,6 +2,7 @@ package env
 
 import (
 	"context"
+	"slices"
 
 	"focus/internal/fault/notice"
 	"focus/rollout"
@@ -15,8 +16,11 @@ type Abilities struct {
 	// It is called once, before anything is played. The other abilities are complete
 	// after it.
 	Probe func(ctx context.Context) error
-	// Tools are what the model may call.
+	// Tools are what the model may call, unless [Start].Tools or a transition names others.
 	Tools []rollout.ToolSchema
+	// ToolsVary says that the model may get tools which Tools lacks. The job then expects calls from its start: it
+	// checks the parser and the chat template for them, and tells the rewards that there are tools.
+	ToolsVary bool
 	// RowTools says that the model may also call the tools that the row of its task
 	// declares ([rollout.Task].Tools).
 	RowTools bool
@@ -148,6 +152,17 @@ type Abilities struct {
 
 	// logged says that the environment already has the log of the run, from [WithLog].
 	logged bool
+}
+
+// ToolsIn returns the tools that the environment offers in a state of a rollout.
+func (a Abilities) ToolsIn(s *rollout.State) []rollout.ToolSchema {
+	switch {
+	case s.Tools != nil:
+		return s.Tools
+	case a.RowTools:
+		return slices.Concat(s.Task.Tools, a.Tools)
+	}
+	return a.Tools
 }
 
 // Branching returns the cheapest way to continue a checkpoint more than once.

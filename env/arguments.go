@@ -29,7 +29,7 @@ const (
 	maxExponent = 400
 )
 
-// argumentCheck holds a tool's compiled parameter schema.
+// argumentCheck holds a tool's compiled parameter schema. The zero value accepts any object.
 type argumentCheck struct{ schema *jsonschema.Schema }
 
 func compileParameters(s rollout.ToolSchema) (argumentCheck, error) {
@@ -122,6 +122,9 @@ func (c argumentCheck) problem(raw json.RawMessage) string {
 	}
 	if !numbersInRange(v) {
 		return "a number is out of range"
+	}
+	if c.schema == nil {
+		return ""
 	}
 	if err := c.schema.Validate(v); err != nil {
 		return validationProblem(err)

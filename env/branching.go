@@ -5,16 +5,20 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 
 	"focus/rollout"
 )
 
-// HashObservations hashes all observations of a transition.
+// HashObservations hashes all observations of a transition, and the tools that it names.
 func HashObservations(t *rollout.Transition) string {
 	b, err := json.Marshal(t.Observations)
 	if err != nil {
 		return "not JSON: " + err.Error()
+	}
+	if t.Tools != nil {
+		b = fmt.Appendf(b, "%q", t.Tools)
 	}
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:8])

@@ -21,6 +21,9 @@ type Start struct {
 	Session Session
 	// Messages is the first conversation: system prompt and task.
 	Messages []rollout.Message
+	// Tools are what the model may call in this task, until a [rollout.Transition] names others. Nil stands for
+	// [Abilities].Tools, and an empty list for none. Nobody may write to the list afterwards.
+	Tools []rollout.ToolSchema
 }
 
 // Env answers the actions of rollouts and scores them. All rollouts share one

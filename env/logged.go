@@ -27,12 +27,12 @@ type logged struct {
 func (e logged) Reset(ctx context.Context, task rollout.Task) (Start, error) {
 	s, tr, err := e.answered(ctx, "reset", nil, Session{}, func() (Session, *rollout.Transition, error) {
 		start, err := e.Env.Reset(ctx, task)
-		return start.Session, &rollout.Transition{Observations: start.Messages}, err
+		return start.Session, &rollout.Transition{Observations: start.Messages, Tools: start.Tools}, err
 	})
 	if err != nil {
 		return Start{}, err
 	}
-	return Start{Session: s, Messages: tr.Observations}, nil
+	return Start{Session: s, Messages: tr.Observations, Tools: tr.Tools}, nil
 }
 
 func (e logged) Step(ctx context.Context, s Session, a rollout.Action) (Session, *rollout.Transition, error) {

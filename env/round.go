@@ -44,10 +44,17 @@ func (s *slot[S]) refuse(cause, format string, args ...any) {
 // time.
 func (e *ToolEnv[S]) runCalls(ctx context.Context, ep Episode[S], ws rollout.Workspace, tr *rollout.Transition, calls []rollout.ToolCall, p phase) (Episode[S], error) {
 	slots := make([]slot[S], len(calls))
+	tools := e.offered(ep.State)
 	for i, c := range calls {
-		slots[i] = e.check(i, c, p)
+		slots[i].call = c
+		if err := e.check(&slots[i], i, tools, p); err != nil {
+			return ep, fmt.Errorf("environment %s: %w", e.cfg.Name, err)
+		}
 	}
 	for i := 0; i < len(slots); {
+		if i > 0 && e.cfg.Offer != nil {
+			refuseWithdrawn(slots[i:], e.cfg.Offer(ep.State))
+		}
 		j := e.batch(&ep, slots, i)
 		if err := e.runSlots(ctx, &ep, ws, tr, slots[i:j]); err != nil {
 			return ep, err
@@ -87,22 +94,27 @@ func (e *ToolEnv[S]) runSlots(ctx context.Context, ep *Episode[S], ws rollout.Wo
 	return nil
 }
 
-// check finds the tool of a call and checks the arguments.
-func (e *ToolEnv[S]) check(i int, c rollout.ToolCall, p phase) slot[S] {
-	s := slot[S]{call: c, tool: e.tools[c.Name]}
+// check finds the tool of call i among those of the turn, and checks the arguments. It returns an error if the schema
+// cannot be compiled.
+func (e *ToolEnv[S]) check(s *slot[S], i int, tools []Tool[S], p phase) error {
+	s.tool = toolNamed(tools, s.call.Name)
 	switch {
 	case i >= e.cfg.Limits.TurnCalls:
 		s.refuse(causeTooManyCalls, "at most %d calls run in one turn", e.cfg.Limits.TurnCalls)
 	case s.tool == nil:
-		s.refuse(CauseUnknownTool, "no tool %q, %s", cutUTF8(ValidUTF8(c.Name), 64), e.offered)
+		s.refuseUnknown(tools)
 	case p == finishing && !s.tool.Final:
 		s.refuse(causeNotRun, "no steps are left, answer now")
 	default:
-		if why := e.checks[c.Name].problem(c.Arguments); why != "" {
-			s.refuse(CauseBadArguments, "%s: %s", c.Name, why)
+		check, err := e.checkOf(s.tool)
+		if err != nil {
+			return err
+		}
+		if why := check.problem(s.call.Arguments); why != "" {
+			s.refuse(CauseBadArguments, "%s: %s", s.call.Name, why)
 		}
 	}
-	return s
+	return nil
 }
 
 // batch returns the end of the calls that may start together with call i. It

@@ -95,6 +95,8 @@ type resetWatch struct {
 // noteEffect records what a tool has done with its state. The state after the end of an episode does not matter.
 func noteEffect[S any](w *resetWatch, before *S, effect *Effect[S]) {
 	switch {
+	case w == nil:
+		// Only ToolConfig.Offer has the tool, and a watch for each name would grow with the tasks.
 	case !reflect.ValueOf(&effect.State).Elem().IsZero():
 		w.hasKept.Store(true)
 	case !effect.Done && !reflect.ValueOf(before).Elem().IsZero():

@@ -41,6 +41,7 @@ func (e *ToolEnv[S]) apply(ctx context.Context, s Session, a rollout.Action, p p
 		return s, nil, fmt.Errorf("%s: the episode has already ended", e.cfg.Name)
 	}
 	tr := &rollout.Transition{Action: a}
+	tools := e.offered(ep.State)
 	switch a := a.(type) {
 	case rollout.Calls:
 		if len(a.Calls) == 0 {
@@ -65,6 +66,12 @@ func (e *ToolEnv[S]) apply(ctx context.Context, s Session, a rollout.Action, p p
 	}
 	if p == finishing && !tr.Done {
 		e.end(ep, tr, rollout.StopMaxSteps)
+	}
+	if !tr.Done {
+		tr.Tools, err = e.changedTools(tools, ep.State)
+		if err != nil {
+			return s, nil, err
+		}
 	}
 	ep.Over = tr.Done
 	return Session{State: ep, Workspace: s.Workspace}, tr, nil

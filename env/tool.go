@@ -72,6 +72,8 @@ type Tool[S any] struct {
 	// Final marks a tool that gives the answer. It also runs after the final
 	// instruction, and it does not count against the call budget.
 	Final bool
+	// Unchecked passes any JSON object to the handler, also one that does not fit the schema.
+	Unchecked bool
 
 	concurrent bool
 	run        func(context.Context, Call[S], json.RawMessage) (Effect[S], error)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -80,6 +79,10 @@ type ToolConfig[S any] struct {
 	// Name is used in error messages.
 	Name  string
 	Tools []Tool[S]
+	// Offer returns the tools that the model may call in a state, so they can differ by task and change in a step.
+	// They need not be among Tools, but the schemas of those are compiled only once. The same state must give the same
+	// list, which nobody writes to afterwards. Default: all Tools.
+	Offer func(s S) []Tool[S]
 	// Open returns the state and the first messages of a task. The same task must
 	// give the same result. If there is only a system message, or none, the messages
 	// of the task's row follow; a system message of the row then replaces that of
@@ -114,11 +117,10 @@ type ToolConfig[S any] struct {
 // ToolEnv is an environment that is made of tools. [NewToolEnv] makes one, and the
 // package doc has its rules.
 type ToolEnv[S any] struct {
-	cfg    ToolConfig[S]
+	cfg ToolConfig[S]
+	// tools and checks have those of [ToolConfig].Tools.
 	tools  map[string]*Tool[S]
 	checks map[string]argumentCheck
-	// offered lists the tools for a model that called an unknown one.
-	offered string
 	// handlers are the running calls, with those that were abandoned.
 	handlers sync.WaitGroup
 	gate     *timelimit.Gate
@@ -145,23 +147,21 @@ func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 	if cfg.Open == nil {
 		errs = append(errs, errors.New("ToolConfig.Open is missing"))
 	}
-	var names []string
-	for i := range cfg.Tools {
-		t := cfg.Tools[i]
+	cfg.Tools = slices.Clone(cfg.Tools)
+	for i, t := range cfg.Tools {
 		name := t.Schema.Name
-		if name == "" || t.run == nil || e.tools[name] != nil {
-			errs = append(errs, fmt.Errorf("tool %d, %q: a tool needs a handler and a unique name; make it with NewTool", i, name))
+		if e.tools[name] != nil {
+			errs = append(errs, unmadeTool(i, name))
 			continue
 		}
-		if len(t.Schema.Parameters) == 0 && t.noParameters != nil {
-			errs = append(errs, fmt.Errorf("tool %q: %w; change the type, or write Schema.Parameters by hand", name, t.noParameters))
+		if err := t.checkMade(i); err != nil {
+			errs = append(errs, err)
 			continue
 		}
-		check, err := compileParameters(t.Schema)
+		check, err := t.compile()
 		errs = append(errs, err)
 		e.tools[name], e.checks[name] = &t, check
 		e.resets[name] = &resetWatch{}
-		names = append(names, name)
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("environment %s: %w", cfg.Name, err)
@@ -173,10 +173,7 @@ func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
 		cfg.Nudge = "Call a tool."
 	}
 	cfg.Limits = cfg.Limits.withDefaults()
-	e.cfg, e.offered = cfg, "only "+strings.Join(names, ", ")
-	if len(names) == 0 {
-		e.offered = "there are no tools"
-	}
+	e.cfg = cfg
 	return e, nil
 }
 
@@ -191,7 +188,7 @@ func openWithoutState[S any](_ context.Context, task rollout.Task) (none S, _ []
 // Abilities implements [Env].
 func (e *ToolEnv[S]) Abilities() Abilities {
 	return Abilities{
-		Tools: e.schemas(), Immutable: true, Score: e.Score, CheckTask: e.CheckTask,
+		Tools: schemasOf(e.cfg.Tools), ToolsVary: e.cfg.Offer != nil, Immutable: true, Score: e.Score, CheckTask: e.CheckTask,
 		Close: e.Close, IgnoresFinalAnswer: e.scoresOnlyCalls(),
 		Warnings: e.warningTexts, Notices: e.notices, ExpectBranches: func() { e.changes.isOn.Store(true) },
 	}
@@ -208,15 +205,7 @@ func (e *ToolEnv[S]) checkMade() error {
 // scoresOnlyCalls reports whether there are tools, and no function gets the reply to the final instruction.
 func (e *ToolEnv[S]) scoresOnlyCalls() bool {
 	hasFinalTool := slices.ContainsFunc(e.cfg.Tools, func(t Tool[S]) bool { return t.Final })
-	return len(e.cfg.Tools) > 0 && !hasFinalTool && e.cfg.Answer == nil && e.cfg.Reply == nil
-}
-
-func (e *ToolEnv[S]) schemas() []rollout.ToolSchema {
-	out := make([]rollout.ToolSchema, len(e.cfg.Tools))
-	for i, t := range e.cfg.Tools {
-		out[i] = t.Schema
-	}
-	return out
+	return len(e.cfg.Tools) > 0 && !hasFinalTool && e.cfg.Offer == nil && e.cfg.Answer == nil && e.cfg.Reply == nil
 }
 
 // Close waits for handlers that were abandoned. Call it when no rollout uses the
@@ -238,12 +227,16 @@ func (e *ToolEnv[S]) Reset(ctx context.Context, task rollout.Task) (Start, error
 	if opening.OnlySystem(messages) {
 		messages = opening.Of(opening.Parts{System: messages, Prompt: task.Messages})
 	}
+	tools, err := e.changedTools(e.cfg.Tools, state)
+	if err != nil {
+		return Start{}, err
+	}
 	ws, err := e.cfg.Workspaces.Open(ctx, task)
 	if err != nil {
 		return Start{}, fmt.Errorf("%s: workspace of task %s: %w", e.cfg.Name, task.ID, err)
 	}
 	ep := Episode[S]{State: state, Budget: NewRoundBudget(e.cfg.Limits.RoundCalls)}
-	return Start{Session: Session{State: ep, Workspace: ws}, Messages: slices.Clip(messages)}, nil
+	return Start{Session: Session{State: ep, Workspace: ws}, Messages: slices.Clip(messages), Tools: tools}, nil
 }
 
 // CheckTask returns the reason why a task cannot be played.

@@ -14,7 +14,7 @@ import (
 // warnOfPanic tells the user of the first panic of a tool. The model only reads that the tool has crashed.
 func (e *ToolEnv[S]) warnOfPanic(ctx context.Context, tool string, err error) {
 	// A panic of Reply ends the rollout without a reward, and a job warns of that.
-	if e.tools[tool] == nil {
+	if tool == replyHandler {
 		return
 	}
 	text := fmt.Sprintf("the tool %s has panicked, which the model reads as its own mistake. Return env.Refuse for a mistake, or env.Outage if a service is down. The first %v", tool, err)

@@ -9,9 +9,10 @@ type ScoreRequest struct {
 	// message with [Message].Sampled keeps these ids. If Messages is nil, each of Turns is scored after
 	// the prompt that it was sampled with.
 	Messages []Message
-	// NoTools leaves the tools out of the prompt that is rendered from Messages. Otherwise that prompt shows the tools
-	// of the task and of its context manager. Notes, and turns of an agent program, get the tools of their own request.
+	// NoTools leaves the tools out of the prompt that is rendered from Messages. Otherwise that prompt shows Tools. If
+	// they are nil, it shows those of the first of Turns, or else those of the task and of its context manager.
 	NoTools bool
+	Tools   []ToolSchema
 	// Text is the reply to score. It is tokenized without the token that ends a reply. Begin stands before it in the
 	// reply, and is not scored.
 	Begin, Text string

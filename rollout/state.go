@@ -18,11 +18,16 @@ type State struct {
 	Messages List[Message]
 	// Seed is the first conversation. A compaction starts from it again.
 	Seed []Message
+	// Tools are those that the environment has named last, and SeedTools those that it has named at the start. Each is
+	// nil while the environment has its usual tools, and empty if it offers none.
+	Tools, SeedTools []ToolSchema `json:"-"`
+	// ToolChanges counts the context versions that only a change of Tools has begun.
+	ToolChanges int `json:",omitempty"`
 	// Env is the environment's state for this rollout. It is immutable.
 	Env any
 	// Workspace is nil when the environment has none.
 	Workspace Workspace
-	// ContextVersion counts how often the conversation was rewritten.
+	// ContextVersion counts how often the conversation was rewritten, or got other tools.
 	ContextVersion int
 	// Truncated says that a limit ended the rollout before the policy or the
 	// environment did, or cut one of its replies.
@@ -138,6 +143,17 @@ func (s State) Rewritten(messages []Message) State {
 	s.Messages = List[Message]{}.Append(messages...)
 	s.logged = len(messages)
 	s.ContextVersion++
+	return s
+}
+
+// WithTools gives the rollout other tools of the environment. It begins a new context version with the same messages,
+// because a prompt that continued the old ids would keep the old list.
+func (s State) WithTools(tools []ToolSchema) State {
+	s.Messages = s.joined()
+	s.past = s.past.Append(s.Messages)
+	s.Tools = tools
+	s.ContextVersion++
+	s.ToolChanges++
 	return s
 }
 

@@ -43,9 +43,12 @@ type Turn struct {
 	// Sampling are the parameters that the ids were sampled with, seed included.
 	Sampling SamplingParams
 	Tag      Tag
-	// ContextVersion counts how often the conversation had been rewritten before
-	// this turn.
+	// ContextVersion counts how often the conversation had been rewritten, or had got other tools, before this turn.
+	// ToolChanges counts only the second kind.
 	ContextVersion int
+	ToolChanges    int `json:",omitempty"`
+	// Tools are those that the prompt has shown; see [Turn.ToolsOr]. Turns share the list, so do not write to it.
+	Tools []ToolSchema `json:"-"`
 	// Covers is how many messages of the conversation Context contains, the reply
 	// included; 0 on a fold turn.
 	Covers int
@@ -116,6 +119,9 @@ type Transition struct {
 	ByManager bool `json:",omitempty"`
 	// Observations are appended to the conversation.
 	Observations []Message
+	// Tools replace the environment's tools from the next turn on. Nil keeps them, and an empty list leaves none. Other
+	// tools than before begin a new context version, and so a new training sequence.
+	Tools []ToolSchema `json:"-"`
 	// Reward is the reward of this step alone, without the outcome; nil means
 	// that nobody computed it.
 	Reward *float64
@@ -161,6 +167,18 @@ const ThisTurn = math.MaxInt32
 
 // IsReply reports whether the main agent took the turn for the task, and used its reply.
 func (t *Turn) IsReply() bool { return t.Tag == TagTask && t.Main() }
+
+// ToolsOr returns the tools that the prompt of the turn has shown. usual stands in if a player with a loop of its own
+// has not recorded them.
+func (t *Turn) ToolsOr(usual []ToolSchema) []ToolSchema {
+	switch {
+	case t.Conversation != nil:
+		return t.Conversation.Tools
+	case t.Tools != nil:
+		return t.Tools
+	}
+	return usual
+}
 
 // LeavesReplyOpen reports whether t is a segment after which its reply can go on.
 func (t *Turn) LeavesReplyOpen() bool {

@@ -59,19 +59,20 @@ func lives(t *rollout.Turn) bool { return t.Transition == nil || !t.Transition.D
 // rewritten reports whether the context was folded between turn i of an edge and the next task
 // turn.
 func rewritten(n *search.Node, turns []*rollout.Turn, i int) bool {
+	before := turns[i].ContextVersion - turns[i].ToolChanges
 	for _, next := range turns[i+1:] {
 		if next.Tag == rollout.TagTask {
-			return next.ContextVersion > turns[i].ContextVersion
+			return next.ContextVersion-next.ToolChanges > before
 		}
 	}
-	return n.State.ContextVersion > turns[i].ContextVersion
+	return n.State.ContextVersion-n.State.ToolChanges > before
 }
 
 // folding reports for each node whether the context was ever folded in a rollout through it.
 func folding(t *search.Tree) []bool {
 	out := make([]bool, t.Len())
 	for n := range t.Nodes() {
-		if n.State.ContextVersion == 0 {
+		if n.State.ContextVersion == n.State.ToolChanges {
 			continue
 		}
 		for at := range t.Path(n.ID) {

@@ -171,7 +171,6 @@ func (p *Player) Rows(t *search.Tree, e credit.Estimator) (dataset.Rows, error) 
 	if err != nil {
 		return dataset.Rows{}, err
 	}
-	tree.Tools = p.agent.ToolsOf(t.Task)
 	tree.Text = p.agent.Abilities().Text
 	return dataset.Build(tree)
 }

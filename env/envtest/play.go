@@ -20,6 +20,7 @@ type Case struct {
 // It leaves out the detail of a failure, which may contain memory addresses.
 type view struct {
 	Observations    []rollout.Message
+	Tools           []rollout.ToolSchema
 	Reward, Outcome *float64
 	Done            bool
 	Stop            rollout.StopReason
@@ -30,7 +31,7 @@ type view struct {
 
 func viewOf(tr *rollout.Transition) view {
 	v := view{
-		Observations: tr.Observations, Reward: tr.Reward, Outcome: tr.Outcome,
+		Observations: tr.Observations, Tools: tr.Tools, Reward: tr.Reward, Outcome: tr.Outcome,
 		Done: tr.Done, Stop: tr.Stop, ToolCalls: tr.ToolCalls,
 	}
 	if tr.Failure != nil {

@@ -31,6 +31,8 @@ func Run(t *testing.T, newEnv func(*testing.T) env.Env, cases ...Case) {
 		{"finish ends the episode", checkFinish},
 		{"no step after the end", checkEnd},
 		{"bad actions are not errors", checkHostile},
+		{"tools have a name and a schema", checkTools},
+		{"a tool that is not offered does not run", checkNotOffered},
 		{"a cancelled context is an error", checkCancelled},
 		{"a finished rollout is played once", checkOnce},
 		{"counters are values", checkCounters},
@@ -43,7 +45,6 @@ func Run(t *testing.T, newEnv func(*testing.T) env.Env, cases ...Case) {
 			}
 		})
 	}
-	t.Run("tools have a name and a schema", func(t *testing.T) { checkTools(t, opened(t, newEnv)) })
 }
 
 func opened(t *testing.T, newEnv func(*testing.T) env.Env) env.Env {
@@ -58,6 +59,7 @@ func checkReset(t *testing.T, e env.Env, c Case) {
 	a, b := reset(t, e, c.Task), reset(t, e, c.Task)
 	require.NotEmpty(t, a.Messages, "seed conversation of task %s", c.Task.ID)
 	require.Equal(t, a.Messages, b.Messages)
+	require.Equal(t, a.Tools, b.Tools)
 	require.Equal(t, contentOf(t, e, a.Session), contentOf(t, e, b.Session))
 }
 
@@ -195,23 +197,4 @@ func playQuietly(ctx context.Context, e env.Env, c Case) (out []*rollout.Transit
 		out = append(out, tr)
 	}
 	return out, nil
-}
-
-func checkTools(t *testing.T, e env.Env) {
-	tools := e.Abilities().Tools
-	if len(tools) == 0 {
-		t.Skip("it has no tools")
-	}
-	seen := map[string]bool{}
-	for _, s := range tools {
-		require.NotEmpty(t, s.Name)
-		require.False(t, seen[s.Name], "two tools have the name %s", s.Name)
-		seen[s.Name] = true
-		require.NotEmpty(t, s.Description, "tool %s", s.Name)
-		var parameters struct {
-			Type string `json:"type"`
-		}
-		require.NoError(t, json.Unmarshal(s.Parameters, &parameters), "parameters of %s", s.Name)
-		require.Equal(t, "object", parameters.Type, "parameters of %s", s.Name)
-	}
 }

@@ -118,7 +118,7 @@ func (w *World) fork(ctx context.Context, from env.Session) (env.Session, error)
 		return env.Session{}, err
 	}
 	old := st.State
-	s := &session{world: w, name: w.host.name("s"), task: old.task, home: old.home, over: old.over, past: old.past, lateReaders: old.lateReaders}
+	s := &session{world: w, name: w.host.name("s"), task: old.task, home: old.home, over: old.over, tools: old.tools, past: old.past, lateReaders: old.lateReaders}
 	if w.copies && old.life.Load() != 0 {
 		var a stepped
 		s.named.Store(true)

@@ -64,6 +64,9 @@ type frame struct {
 	Text     *string           `json:"text,omitempty"`
 	Call     *toolCall         `json:"call,omitempty"`
 
+	// Tools are those of the task, for a class that runs them.
+	Tools []rollout.ToolSchema `json:"tools,omitempty"`
+
 	// Absent has the columns that are null in Row because only other rows have them. Empty and Cells are those of
 	// [rollout.Original].
 	Absent []string `json:"absent,omitempty"`

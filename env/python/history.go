@@ -36,10 +36,14 @@ func (e *event) events() (all []*event) {
 
 // openFrame returns the frame that opens a session.
 func openFrame(w *World, task rollout.Task) frame {
-	return frame{
+	f := frame{
 		Op: "open", Fn: w.fn, Origin: w.host.origin(task.Origin), Messages: whole(task.Messages), Seed: task.Seed,
 		Row: columns(task), Absent: absentColumns(task), Empty: task.Original.Empty, Cells: task.Original.Cells,
 	}
+	if w.loaded.RowTools {
+		f.Tools = task.Tools
+	}
+	return f
 }
 
 // frameOf returns the frame that repeats an event.
@@ -70,6 +74,9 @@ func (s *session) play(ctx context.Context, f frame) (a stepped, err error) {
 	if answer, ok := s.world.answerOf(a, err); ok {
 		s.past = &event{before: s.past, op: f.Op, text: f.Text, call: f.Call, answer: answer}
 	}
+	if a.Tools != nil {
+		s.tools = s.world.toolsOf(a)
+	}
 	return a, err
 }
 
@@ -85,6 +92,10 @@ func (w *World) answerOf(a stepped, err error) (string, bool) {
 	for i, m := range a.Messages {
 		// Text that env.ignore matches may differ, and so may text beyond the limit, which the model never reads.
 		parts[i] = content.Comparable(w.cfg.Limits.CutMessage(content.MapText(m, w.replayRule.Strip)))
+	}
+	if a.Tools != nil {
+		named := &rollout.Transition{Tools: *a.Tools}
+		parts = append(parts, fmt.Sprintf("the tools [%s] with the hash %s", content.ToolNames(named.Tools), w.hash(named)))
 	}
 	if a.Done {
 		parts = append(parts, "the end of the episode")

@@ -24,12 +24,13 @@ func (w *World) Reset(ctx context.Context, task rollout.Task) (env.Start, error)
 		start.Messages = slices.Clip(first)
 	}
 	episode.State.first = nil
+	start.Tools = episode.State.namedSince(w.usual)
 	return start, nil
 }
 
 // open starts a session in a worker.
 func (w *World) open(ctx context.Context, task rollout.Task) (*session, []rollout.Message, error) {
-	s := &session{world: w, name: w.host.name("s"), task: task}
+	s := &session{world: w, name: w.host.name("s"), task: task, tools: w.usual}
 	s.lateReaders = w.host.sessions.lateReaders()
 	s.home, s.splittable = w.homeOfNew(s)
 	a, err := s.play(ctx, s.frameOf(&event{op: "open"}))
@@ -75,10 +76,12 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 	if err := in.ready(ctx); err != nil { // here it does not use up limits.episode_time
 		return s, nil, err
 	}
+	tools := in.tools
 	next, tr, err := f(ctx, env.Session{State: st.Episode}, a)
 	if err != nil {
 		return s, nil, err
 	}
+	tr.Tools = in.namedSince(tools)
 	if tr.Failure == nil || in.note != nil && in.note.Class == rollout.FailureTask {
 		tr.Failure = in.note
 	}

@@ -33,6 +33,8 @@ type session struct {
 	named atomic.Bool
 	// first has the opening until [World.Reset] takes it.
 	first []rollout.Message
+	// tools are those that it offers now.
+	tools *toolList
 	// past is the last event of its history.
 	past *event
 	// replayed counts the steps that it has repeated since its last transition.
@@ -160,6 +162,10 @@ type stepped struct {
 	ReturnedNone bool            `json:"returned_none"`
 	MistakeTurn  json.RawMessage `json:"mistake_turn"`
 	Metrics      rollout.Metrics
+	// Tools is nil unless the session has other tools from now on. Unchecked names those of them that check their
+	// arguments themselves.
+	Tools     *[]rollout.ToolSchema
+	Unchecked []string
 	// Guesses are new warnings about what the class leaves undeclared.
 	Guesses []string
 	// Replay says why the session cannot go on as a copy, or with one. Then nothing else is set.

@@ -54,6 +54,9 @@ type World struct {
 	rules *env.ToolEnv[*session]
 	// loaded is the worker's answer.
 	loaded loadedEnvironment
+	// usual has the tools of a session until it names others, which lists has.
+	usual *toolList
+	lists toolLists
 
 	// paidByStep and paidAtEnd say that step and get_reward have given a reward other than 0.
 	paidByStep, paidAtEnd atomic.Bool
@@ -82,6 +85,9 @@ type loadedEnvironment struct {
 	Tools []rollout.ToolSchema
 	// Unchecked names the tools that check their arguments themselves.
 	Unchecked []string
+	// ToolsVary says that a session may name tools which Tools lacks, and RowTools that it names those of its task.
+	ToolsVary bool `json:"tools_vary"`
+	RowTools  bool `json:"row_tools"`
 	// Relays, unless it is nil, are the tools that the model sees in place of Tools.
 	Relays *[]rollout.ToolSchema
 	// RelaysReply says that one relayed call has all calls of a reply.
@@ -123,6 +129,7 @@ func (w *World) Abilities() env.Abilities {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	a := env.Abilities{Probe: w.probe, Tools: w.shownTools(), Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
+	a.ToolsVary, a.RowTools = w.loaded.ToolsVary, w.loaded.RowTools
 	a.Metrics = w.metrics
 	a.Close = w.close
 	a.ReadsColumn = w.readsColumn
@@ -179,8 +186,10 @@ func (w *World) probe(ctx context.Context) (err error) {
 	w.describe()
 	limits := w.cfg.Limits
 	limits.CallTime = timelimit.Own
+	w.usual = w.newToolList(w.loaded.Tools, w.loaded.Unchecked)
 	c := env.ToolConfig[*session]{
-		Name: w.cfg.Path, Open: w.open, Limits: limits,
+		Name: w.cfg.Path, Open: w.open, Limits: limits, Tools: w.usual.run,
+		Offer: func(s *session) []env.Tool[*session] { return s.tools.run },
 		Reply: func(ctx context.Context, c env.Call[*session], reply string) (env.Effect[*session], error) {
 			effect, err := c.State.step(ctx, frame{Text: &reply})
 			if e, ok := broken(err); ok {
@@ -191,13 +200,6 @@ func (w *World) probe(ctx context.Context) (err error) {
 			}
 			return effect, ofOwnCode(err)
 		},
-	}
-	for _, t := range w.loaded.Tools {
-		// A package such as tau-bench runs a call that breaks its schema, and scores what that call has changed.
-		if slices.Contains(w.loaded.Unchecked, t.Name) {
-			t.Parameters = json.RawMessage(`{}`)
-		}
-		c.Tools = append(c.Tools, w.tool(t))
 	}
 	if w.rules, err = env.NewToolEnv(c); err != nil {
 		return err
@@ -248,6 +250,11 @@ func (w *World) describe() {
 	var tools []string
 	for _, t := range w.shownTools() {
 		tools = append(tools, t.Name)
+	}
+	if w.loaded.RowTools {
+		tools = append(tools, "the tools of each task's row, which `operation` runs")
+	} else if len(tools) == 0 && w.loaded.ToolsVary {
+		tools = append(tools, "the tools that the class names for each task")
 	}
 	name, game := w.loaded.Name, w.loaded.Replies == "text"
 	w.warnOfGuesses(notice.EnvConvention, w.loaded.Guesses)

@@ -101,6 +101,8 @@ async def load_code(frame: Frame) -> Mapping[str, object]:
             "replies": e.replies,
             "text": e.text,
             "tools": e.tools,
+            "tools_vary": e.tools_vary,
+            "row_tools": e.row_tools,
             "relays": getattr(e.kind, "_focus_relays", e.relays),
             "unchecked": e.unchecked(),
             "relays_reply": e.relays_reply,
@@ -245,9 +247,7 @@ async def open_session(frame: Frame) -> StepAnswer:
 
 async def step(frame: Frame) -> StepAnswer:
     session = SESSIONS[frame["s"]]
-    return await session.watched(
-        lambda: session.environment.step(session.call(frame), session.state, frame.get("text") or "", frame.get("call"))
-    )
+    return await session.watched(lambda: session.step(frame))
 
 
 async def outcome(frame: Frame) -> StepAnswer:

@@ -27,13 +27,15 @@ type Access struct {
 	// cost is the cost of the expansion whose values are asked for, to which scored tokens are added. It is nil outside
 	// a value model.
 	cost *search.Cost
+	// tools are those of the task's first turn. They are nil before a rollout has one.
+	tools []rollout.ToolSchema
 }
 
 // Scorer returns a scorer of logprobs that keeps its results in the log, and counts their tokens. It
 // cannot be used in a rehearsal.
 func (a Access) Scorer() agent.Scorer {
-	s := agent.Scorer{Policy: a.Policy, Task: *a.Task, Log: a.Log, Count: a.countScores}
-	if toolsOf := a.Player.Abilities().Tools; toolsOf != nil {
+	s := agent.Scorer{Policy: a.Policy, Task: *a.Task, Tools: a.tools, Log: a.Log, Count: a.countScores}
+	if toolsOf := a.Player.Abilities().Tools; s.Tools == nil && toolsOf != nil {
 		s.Tools = toolsOf(*a.Task)
 	}
 	return s
@@ -49,5 +51,23 @@ func (a Access) countScores(tokens int) {
 }
 
 func (e *engine) accessTo(a *openGroup, log *replies.Answers) Access {
-	return Access{Task: &a.search.Tree().Task, Player: a.Player, Log: log, Replies: e.replies, Policy: e.Policy, Count: a.count, Memory: a.memory}
+	tree := a.search.Tree()
+	access := Access{Task: &tree.Task, Player: a.Player, Log: log, Replies: e.replies, Policy: e.Policy, Count: a.count, Memory: a.memory}
+	for n := range tree.Nodes() {
+		access.tools = firstTools(&n.State)
+		if access.tools != nil || n.State.Len() > 0 {
+			break
+		}
+	}
+	return access
+}
+
+// firstTools returns the tools of the first reply that a rollout has sampled for its task, or nil.
+func firstTools(s *rollout.State) []rollout.ToolSchema {
+	for t := range s.Turns() {
+		if t.Tag == rollout.TagTask {
+			return t.Tools
+		}
+	}
+	return nil
 }

@@ -51,6 +51,7 @@ func (e *engine) askValues(ctx context.Context, at *expansionRun, log *replies.A
 	}
 	defer account.Begin(ctx, account.Methods).End()
 	with := Access{Task: &at.task, Player: at.Player, Log: log, Replies: at.replies, Policy: e.Policy, Count: at.count, cost: cost}
+	with.tools = firstTools(&states[0])
 	err := blame.Await(ctx, func() error {
 		return got.fill(func() ([]*float64, error) { return e.Values.Ask(ctx, with, &at.from, states) })
 	})

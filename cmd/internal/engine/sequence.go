@@ -60,7 +60,7 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 			if messages == nil {
 				messages = slices.Concat(e.Prompt, e.Completion())
 			}
-			gap, err := q.gap(task, last, messages[:covered+len(r.Observations)+len(next.Before)], covered)
+			gap, err := q.gap(q.toolsOf(task, e, last), last, messages[:covered+len(r.Observations)+len(next.Before)], covered)
 			if err != nil {
 				return nil, nil, fmt.Errorf("render the observations of reply %d for the rewards: %w", i, err)
 			}
@@ -110,14 +110,14 @@ func (q *sequencer) prompt(task rollout.Task, e rollout.Episode) ([]rollout.Toke
 	if isUnchanged && t.Kind() != rollout.SubAgentAction {
 		return t.Prefix().Slice(), nil
 	}
-	p, err := q.policy.Prepare(slices.Concat(e.Prompt, first.Before), q.toolsOf(task, t))
+	p, err := q.policy.Prepare(slices.Concat(e.Prompt, first.Before), q.toolsOf(task, e, t))
 	prefill := t.Prefix().From(startOf(first))
 	return append(p.Tokens.Slice(), prefill...), err
 }
 
 // gap renders the ids between two replies, such as the observations and the header of the next reply. last is the last
 // turn of the first reply, and the first covered messages end with that reply.
-func (q *sequencer) gap(task rollout.Task, last *rollout.Turn, messages []rollout.Message, covered int) ([]rollout.TokenID, error) {
+func (q *sequencer) gap(tools []rollout.ToolSchema, last *rollout.Turn, messages []rollout.Message, covered int) ([]rollout.TokenID, error) {
 	render := q.can.Append
 	if render == nil {
 		render = q.can.Continue
@@ -134,7 +134,7 @@ func (q *sequencer) gap(task rollout.Task, last *rollout.Turn, messages []rollou
 	}
 	before := *last
 	before.Covers = covered
-	p, err := render(&before, messages, q.toolsOf(task, last))
+	p, err := render(&before, messages, tools)
 	// Messages that the template refuses are written as plain text, so that the rollout keeps its reward. The model
 	// never saw them together: for example, each step of an agent program can have a system message of its own.
 	_, refused := errors.AsType[*policy.TemplateError](err)
@@ -159,10 +159,18 @@ func (q *sequencer) plain(messages []rollout.Message) []rollout.TokenID {
 	return q.can.Encode(text.String() + "\n")
 }
 
-func (q *sequencer) toolsOf(task rollout.Task, t *rollout.Turn) []rollout.ToolSchema {
-	if t.Conversation != nil && t.Kind() != rollout.SubAgentAction {
+// toolsOf returns the tools of a turn without those of the context manager. The turn of a sub-agent gets those of the
+// task's first turn.
+func (q *sequencer) toolsOf(task rollout.Task, e rollout.Episode, t *rollout.Turn) []rollout.ToolSchema {
+	if t.Kind() == rollout.SubAgentAction {
+		t = &rollout.Turn{}
+		if i := slices.IndexFunc(e.Replies, func(r rollout.Reply) bool { return r.Turns[0].Conversation == nil }); i >= 0 {
+			t = e.Replies[i].Turns[0]
+		}
+	}
+	if t.Conversation != nil {
 		return t.Conversation.Tools
 	}
-	tools := q.tools(task)
+	tools := t.ToolsOr(q.tools(task))
 	return tools[:max(0, len(tools)-q.manager.Tools)]
 }

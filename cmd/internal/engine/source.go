@@ -79,7 +79,7 @@ type Abilities struct {
 	// Code has the SHA-256 of the user's files that the player runs, by their paths. A run is not
 	// resumed after one of them has changed.
 	Code map[string]string
-	// Tools returns the tools that the model has in a task.
+	// Tools returns the tools that the model has in a task, unless the environment names others. Each turn has its own.
 	Tools func(rollout.Task) []rollout.ToolSchema
 	// Start begins a rollout without asking for a reply, and Next returns the next prompt of a state.
 	Start func(ctx context.Context, task rollout.Task, branch string) (rollout.State, error)

@@ -72,7 +72,7 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 		if err := m.Rehearse(ctx, s, own); err != nil {
 			return c.underContext(err)
 		}
-		from.Plan.warnOfLostTexts(from.agent.Context, s.Workspace, own.Tools())
+		from.Plan.warnOfLostTexts(from.agent.Context, s.Workspace, own.Tools(s))
 	}
 	if ck.algorithm.Values.Try != nil {
 		return c.Value.Under(ck.algorithm.Values.Try(ctx, s))

@@ -24,8 +24,13 @@ func newLoop(c agent.Config) (loop, error) {
 func (p loop) Abilities() engine.Abilities {
 	return engine.Abilities{
 		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.MaxSteps(),
-		Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next, Follow: p.Follow,
+		Parser: p.Dialect(), Tools: p.usualTools, Start: p.Start, Next: p.Next, Follow: p.Follow,
 	}
+}
+
+// usualTools returns the tools of a task that are known without a reset.
+func (p loop) usualTools(task rollout.Task) []rollout.ToolSchema {
+	return p.Tools(rollout.State{Task: task})
 }
 
 // FollowWithLog replays the solved conversation of a task as [agent.Agent.Follow] does, and uses the run's log of

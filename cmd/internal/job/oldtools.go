@@ -48,7 +48,7 @@ func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMe
 		Function rollout.ToolSchema `json:"function"`
 	}
 	tools := []tool{}
-	for _, t := range a.ToolsOf(rollout.Task{}) {
+	for _, t := range a.Tools(rollout.State{}) {
 		tools = append(tools, tool{"function", t})
 	}
 	return json.Marshal(tools)

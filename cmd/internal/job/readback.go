@@ -84,6 +84,9 @@ func (s *Source) replyReader() (m readback.Model, ok bool) {
 	if tools := s.Player.Abilities().Tools; tools != nil {
 		m.Tools = tools(s.first)
 	}
+	if len(m.Tools) == 0 && s.Env.Abilities().ToolsVary {
+		m.Tools = []rollout.ToolSchema{policy.LookUp}
+	}
 	m, err = m.With(given)
 	return m, err == nil
 }

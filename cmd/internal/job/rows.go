@@ -149,8 +149,8 @@ func (s *Source) scorable(tasks ...rollout.Task) (unchecked error) {
 }
 
 // checkLength refuses a task whose prompt exceeds tasks.max_prompt_tokens or fills the context length. It checks only
-// in a job that skips such rows, and does not count what an environment adds to the prompt.
-func (s *Source) checkLength(t rollout.Task) error {
+// in a job that skips such rows, and does not count the messages that an environment adds to the prompt.
+func (s *Source) checkLength(ctx context.Context, t rollout.Task) error {
 	c := s.Plan.Config.Tasks
 	if len(t.Messages) == 0 || !c.SkipBadRows && c.MaxPromptTokens == 0 {
 		return nil
@@ -167,6 +167,34 @@ func (s *Source) checkLength(t rollout.Task) error {
 		}
 		return fmt.Errorf("%s: the prompt has far more tokens than the model's window of %d", t.Origin, window)
 	}
+	err := s.checkPrompt(t, tools)
+	if err == nil || len(tools) == 0 {
+		return err
+	}
+	// The task may have far fewer tools than its environment. Only a reset shows that.
+	if own, differ := s.toolsAfterReset(ctx, t); differ {
+		return s.checkPrompt(t, own)
+	}
+	return err
+}
+
+// toolsAfterReset returns the tools of a task's first turn, if its environment names others than the usual ones.
+func (s *Source) toolsAfterReset(ctx context.Context, t rollout.Task) (tools []rollout.ToolSchema, differ bool) {
+	a, isAgent := s.Player.(loop)
+	if !isAgent || !a.can.ToolsVary && !s.inPython() || s.checkPrompt(t, nil) != nil {
+		return nil, false
+	}
+	start, err := s.Env.Reset(ctx, t)
+	if err != nil {
+		return nil, true // the rollouts report the error
+	}
+	_ = start.Session.Close() // nothing was played in it
+	return a.Tools(rollout.State{Task: t, Tools: start.Tools}), start.Tools != nil
+}
+
+// checkPrompt refuses a task whose prompt is too long with these tools.
+func (s *Source) checkPrompt(t rollout.Task, tools []rollout.ToolSchema) error {
+	c, window := s.Plan.Config.Tasks, s.agent.Policy.Abilities().Window
 	p, err := s.model.prepare(t, t.Messages, tools)
 	if encode := s.agent.Policy.Abilities().Encode; t.Prefill != "" && encode != nil {
 		p.Tokens = p.Tokens.Append(encode(t.Prefill)...)
@@ -201,7 +229,7 @@ func (s *Source) checkBeforePlay(ctx context.Context, row int, t rollout.Task) e
 			return err
 		}
 	}
-	return s.checkLength(t)
+	return s.checkLength(ctx, t)
 }
 
 // skips reports whether the job leaves out a row whose check has given this error. Otherwise the error stops the job.

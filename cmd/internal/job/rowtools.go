@@ -32,7 +32,7 @@ func (s *Source) warnOfUnreadTools(ctx context.Context, t rollout.Task) error {
 	}
 	advice := "Use an environment that has these tools"
 	if s.inPython() {
-		advice = "Give the class the methods `schemas()`, which returns these tools, and `operation(name, arguments)`, which runs one"
+		advice = "Give the class a method `operation(name, arguments)`, which runs one of them. If it has `schemas()`, that must return them"
 	}
 	s.Plan.Warnings.WarnAbout(notice.ToolsUnread, s.Plan.Source,
 		fmt.Sprintf("%s: nothing reads the column %s, so the model does not get its tools, such as %s. %s; see `focus help tools-unread`", t.Origin, column, t.Tools[missing].Name, advice))

@@ -143,7 +143,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	from.Single = p.singleReply()
 	from.Manager = traceOf(from.agent.Context)
 	can := from.Env.Abilities()
-	from.HasTools = len(can.Tools) > 0
+	from.HasTools = len(can.Tools) > 0 || can.ToolsVary
 	from.MultiTurn = from.HasTools || can.Moves && !can.OneMove
 	// A program may return the reward itself.
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
@@ -203,7 +203,8 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	s.agent.Policy = l.Model.Policy
-	s.agent.RowTools = s.Env.Abilities().RowTools && s.Tasks.HasTools()
+	can := s.Env.Abilities()
+	s.agent.RowTools = can.RowTools && (can.ToolsVary || s.Tasks.HasTools())
 	s.fallBackToText()
 	if err := s.offerPictures(ctx, l.Model.Can); err != nil {
 		return err

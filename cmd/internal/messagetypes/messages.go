@@ -14,6 +14,7 @@ func workerStub() stub {
 		messages: map[string]message{
 			"SentFrame":         {host + "frame", goWrites},
 			"StepCall":          {host + "toolCall", goWrites},
+			"TaskTool":          {"rollout.ToolSchema", goWrites},
 			"ContentPart":       {"internal/turn/content.Part", goWrites},
 			"AnswerLine":        {host + "answerLine", goReads},
 			"LoadedFiles":       {host + "loadedFiles", goReads},

@@ -63,13 +63,18 @@ func (r Rule) Mask(text, placeholder string) string {
 // Strip returns the text without the parts that may differ. Two texts are the same if these results are equal.
 func (r Rule) Strip(text string) string { return r.Mask(text, "") }
 
-// StripObservations returns a transition that has only the observations of t, after [Rule.Strip].
+// StripObservations returns a transition that has only the observations and the tools of t, after [Rule.Strip].
 func (r Rule) StripObservations(t *rollout.Transition) *rollout.Transition {
 	observations := slices.Clone(t.Observations)
 	for i := range observations {
 		observations[i] = content.MapText(observations[i], r.Strip)
 	}
-	return &rollout.Transition{Observations: observations}
+	tools := slices.Clone(t.Tools)
+	for i := range tools {
+		tools[i].Description = r.Strip(tools[i].Description)
+		tools[i].Parameters = []byte(r.Strip(string(tools[i].Parameters)))
+	}
+	return &rollout.Transition{Observations: observations, Tools: tools}
 }
 
 // Verdict says how a replayed text compares with the recorded one.

@@ -29,6 +29,15 @@ type answer struct {
 	MistakeTurn  *int               `json:"mistake_turn,omitempty"`
 	Metrics      rollout.Metrics    `json:"metrics,omitempty"`
 	Hack         *rollout.Hack      `json:"hack,omitempty"`
+	// Tools is nil unless the environment has named tools.
+	Tools *[]tool `json:"tools,omitempty"`
+}
+
+// tool has the parameters of a schema as a text, because JSON changes their spaces.
+type tool struct {
+	Name        string `json:"name"`
+	Description string `json:"description"`
+	Parameters  string `json:"parameters"`
 }
 
 // message is a message with the exact bytes of its arguments, because JSON changes their spaces.
@@ -51,6 +60,13 @@ func answerOf(question uint64, step Step) answer {
 		}
 		out.Observations = append(out.Observations, logged)
 	}
+	if tr.Tools != nil {
+		tools := make([]tool, len(tr.Tools))
+		for i, t := range tr.Tools {
+			tools[i] = tool{t.Name, t.Description, string(t.Parameters)}
+		}
+		out.Tools = &tools
+	}
 	return out
 }
 
@@ -67,6 +83,12 @@ func (a answer) read(action rollout.Action) Step {
 			out.ToolCalls[i].Arguments = m.Arguments[i]
 		}
 		tr.Observations = append(tr.Observations, out)
+	}
+	if a.Tools != nil {
+		tr.Tools = make([]rollout.ToolSchema, len(*a.Tools))
+		for i, t := range *a.Tools {
+			tr.Tools[i] = rollout.ToolSchema{Name: t.Name, Description: t.Description, Parameters: []byte(t.Parameters)}
+		}
 	}
 	return Step{Transition: tr, Budget: a.Budget}
 }

@@ -3,6 +3,7 @@ package content
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"focus/rollout"
 )
@@ -21,4 +22,16 @@ func SameCall(a, b rollout.ToolCall) bool {
 // SameTool reports whether two descriptions of a tool are equal, byte for byte.
 func SameTool(a, b rollout.ToolSchema) bool {
 	return a.Name == b.Name && a.Description == b.Description && bytes.Equal(a.Parameters, b.Parameters)
+}
+
+// SameTools reports whether two lists show the model the same tools.
+func SameTools(a, b []rollout.ToolSchema) bool { return slices.EqualFunc(a, b, SameTool) }
+
+// ToolNames lists the names of tools for a person or a model.
+func ToolNames(tools []rollout.ToolSchema) string {
+	names := make([]string, len(tools))
+	for i, t := range tools {
+		names[i] = t.Name
+	}
+	return strings.Join(names, ", ")
 }

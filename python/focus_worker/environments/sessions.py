@@ -7,6 +7,7 @@ from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, Any
 
 from ..adapters.environments.base import Environment, OpenAgain
+from ..adapters.environments.offered import Offer
 from ..boundary.messages import for_wire
 from ..boundary.results import text_of
 from ..runtime.blame import is_starved
@@ -25,6 +26,7 @@ class Session:
     def __init__(self, environment: Environment, randomness: Randomness) -> None:
         self.environment, self.randomness = environment, randomness
         self.state: Any = None
+        self.offer: Offer | None = None  # its tools, or None while it has those of the environment
         self.scope = Scope()
         self.copied = False  # the session is a copy, or has been copied
         self.opening = self.closed = False
@@ -74,6 +76,8 @@ class Session:
                     break
                 call = await self.start_anew(call, frame)
             messages = for_wire(getattr(self.state, "reset", "the environment"), messages)
+            answer: StepAnswer = {"messages": messages}
+            await self.add_tools(call, answer)
         except BaseException:
             self.state, self.closed = call.made, True
             raise
@@ -82,7 +86,31 @@ class Session:
             if self.closed:
                 with suppress(Exception, Limit):  # `close` can fail, because `reset` has not ended
                     await self.close(frame)
-        return {"messages": messages}
+        return answer
+
+    async def step(self, frame: Frame) -> StepAnswer:
+        """Plays a reply or a tool call."""
+        if self.offer:
+            frame["described"] = self.offer.described
+        call = self.call(frame)
+        answer = await self.environment.step(call, self.state, frame.get("text") or "", frame.get("call"))
+        if not answer.get("done"):
+            await self.add_tools(call, answer)
+        return answer
+
+    async def add_tools(self, call: Call, answer: StepAnswer) -> None:
+        """Names the tools of the session in an answer, if they have changed."""
+        environment, last = self.environment, self.offer
+        self.offer = now = await environment.offer_of(call, self.state, last)
+        if now is None or now is last:
+            return
+        # The answer to `probe` has no warnings, and `open` adds its own.
+        if call.frame["op"] == "step" and (news := environment.guesses.news().get("guesses")):
+            answer["guesses"] = [*(answer.get("guesses") or ()), *news]
+        usual = environment.tools if environment.relays is None else environment.relays
+        before = last or Offer(usual, environment.unchecked())
+        if now.tools != before.tools or set(now.unchecked) != set(before.unchecked):
+            answer["tools"], answer["unchecked"] = now.tools, now.unchecked
 
     async def start_anew(self, failed: Call, frame: Frame) -> Call:
         """Releases the state of a failed try, and resets the random numbers, because later sessions open at the first try."""
@@ -109,6 +137,7 @@ class Session:
             return {"replay": f"copy.deepcopy: {text_of(error)}"}
         for variable, value in zip(variables, values):
             other.scope.context.run(variable.set, value)
+        other.offer = self.offer
         self.copied = other.copied = True
         return {}
 

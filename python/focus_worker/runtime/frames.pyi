@@ -1,10 +1,11 @@
 # The type of a frame while the worker answers it. Only type checkers read this file: import it under TYPE_CHECKING.
 
 from asyncio import AbstractEventLoop
+from collections.abc import Sequence
 from types import ModuleType
 from typing import Any, Protocol
 
-from .messages import SentFrame
+from .messages import SentFrame, ToolSchema
 from .reach import Reach
 
 class GivenObject(Protocol):
@@ -26,6 +27,7 @@ class Frame(SentFrame, total=False):
     waits: list[list[float]]  # the start of each wait for a sandbox, and its end once it has ended
     starved: bool  # its code has run out of memory, file descriptors or threads
     services: list[str]  # for `step`: each host:port that its code has called, with the latest at the end
+    described: Sequence[ToolSchema]  # for `step`: the tools that `operation` runs, if the session has its own
     short: OSError  # the host has run out of something for a sandbox
     elsewhere: bool  # its code needs a sandbox, which this process may not make
     inspected: list[object]  # for `load`: the objects of an environment that are released at its end

@@ -105,6 +105,8 @@ LoadedEnvironment = TypedDict(
         "text": NotRequired[str],
         "tools": NotRequired[Sequence[ToolSchema] | None],
         "unchecked": NotRequired[Sequence[str] | None],
+        "tools_vary": NotRequired[bool],
+        "row_tools": NotRequired[bool],
         "relays": NotRequired[Sequence[ToolSchema] | None],
         "relays_reply": NotRequired[bool],
         "tasks": NotRequired[str],
@@ -346,6 +348,7 @@ class SentFrame(TypedDict):
     seed: int
     text: NotRequired[str]
     call: NotRequired[StepCall]
+    tools: NotRequired[list[TaskTool]]
     absent: NotRequired[list[str]]
     empty: NotRequired[list[str]]
     cells: NotRequired[bool]
@@ -364,6 +367,8 @@ class StepAnswer(TypedDict):
     returned_none: NotRequired[bool]
     mistake_turn: NotRequired[object]
     metrics: NotRequired[Mapping[str, float] | None]
+    tools: NotRequired[Sequence[ToolSchema] | None]
+    unchecked: NotRequired[Sequence[str] | None]
     guesses: NotRequired[Sequence[str] | None]
     replay: NotRequired[str]
 
@@ -371,6 +376,12 @@ class StepAnswer(TypedDict):
 class StepCall(TypedDict):
     name: str
     arguments: Any
+
+# rollout.ToolSchema, which Go writes.
+class TaskTool(TypedDict):
+    name: str
+    description: str
+    parameters: Any
 
 # env/python.tasksAnswer, which Go reads.
 class TasksAnswer(TypedDict):

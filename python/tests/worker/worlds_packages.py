@@ -73,8 +73,13 @@ class Aviary(Played):
     def test_a_step_for_texts_ends_when_it_is_truncated(self):
         self.assertEqual((self.play(AVIARY, "Texts", {}, ["a", "b"])[0], self.warnings), (1, ""))
 
+    def test_a_step_can_change_the_tools(self):
+        usual = self.load("environment", AVIARY, "Growing")["relays"]
+        self.assertNotIn("tools", self.ask("open", row={}, messages=[]))
+        self.assertEqual(self.ask("step", text="Hello.")["tools"], usual[1:])
+
     def test_refusals(self):
-        refusals = {"Kept": "the same environment", "Needy": "needs topic", "Growing": "have changed"}
-        for name, text in (refusals | {"Levels": "give level a default"}).items():
+        refusals = {"Kept": "the same environment", "Needy": "needs topic", "Levels": "give level a default"}
+        for name, text in refusals.items():
             with self.assertRaisesRegex(Unsupported, text):
                 self.play(AVIARY, name, {}, ["Hello."])

@@ -51,7 +51,7 @@ func TestGivenTurnsInGoldenTemplates(t *testing.T) {
 		for i := range messages {
 			messages[i].Sampled = nil
 		}
-		want, err := pol.Prepare(messages, a.Tools())
+		want, err := pol.Prepare(messages, a.Tools(rollout.State{}))
 		require.NoError(t, err, file)
 		wantText, _ := pol.Decode(want.Tokens.Slice())
 		gotText, _ := pol.Decode(got.Tokens.Slice())

@@ -93,7 +93,7 @@ func interestOf(s *dataset.Sample) int {
 	switch {
 	case slices.ContainsFunc(s.Info.Turns, func(t dataset.TurnInfo) bool { return t.Fold != nil }):
 		return 4
-	case slices.ContainsFunc(s.Spans, func(span dataset.Span) bool { return span.ContextVersion > 0 }):
+	case s.AfterFold():
 		return 3
 	case !hasReply(s):
 		return 0

@@ -93,7 +93,7 @@ func rowOf(t *testing.T, chat *render.Chat, template *render.Template) *dataset.
 	text, _ := chat.Decode(s.Last().Context.Slice())
 	require.Equal(t, []any{rollout.StopAnswered, 2}, []any{s.Reason(), s.Len()}, text)
 	rows, err := dataset.Build(dataset.Tree{
-		ID: "tree", Group: "group", Task: task, Tools: a.ToolsOf(task),
+		ID: "tree", Group: "group", Task: task,
 		Nodes: []dataset.Checkpoint{{Parent: dataset.NoParent}, {State: s, Rollout: "one"}},
 	})
 	require.NoError(t, err)

@@ -81,6 +81,7 @@ func Of(s *rollout.State, decode Decode, tools []rollout.ToolSchema) Result {
 		isLast := i == len(log)-1
 		switch {
 		case t.Tag != rollout.TagFold:
+			c.tools = t.ToolsOr(tools)
 			c.checkSummaryTool(t)
 		case t.Fold == nil:
 			c.checkProgram(t)

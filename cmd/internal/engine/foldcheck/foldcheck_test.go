@@ -44,7 +44,7 @@ func notesOf(t *testing.T, m contexts.Manager, item, reply string) []Notes {
 	require.NoError(t, err)
 	path, err := a.Play(t.Context(), agent.Expansion{Task: rollout.Task{ID: "task"}})
 	require.NoError(t, err)
-	return Of(&path[len(path)-1].State, model.Abilities().Decode, a.Tools()).Notes
+	return Of(&path[len(path)-1].State, model.Abilities().Decode, a.Tools(rollout.State{})).Notes
 }
 
 func faultOf(t *testing.T, m contexts.Manager, item, reply string) Fault {

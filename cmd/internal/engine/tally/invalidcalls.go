@@ -107,7 +107,7 @@ func invalidCallsOf(s *rollout.State, limit rollout.StopReason) (found InvalidCa
 		if t.Tag != rollout.TagTask || t.LeavesReplyOpen() {
 			continue
 		}
-		if limit == rollout.StopContextFull && t.ContextVersion < s.Last().ContextVersion {
+		if limit == rollout.StopContextFull && t.ContextVersion-t.ToolChanges < s.Last().ContextVersion-s.Last().ToolChanges {
 			break // a fold has freed the room of the earlier turns
 		}
 		use := useOf(t, limit)

@@ -28,10 +28,7 @@ const (
 // first of these as an example.
 func (c *Counters) Read(ctx context.Context, turns []*rollout.Turn, decode func([]rollout.TokenID) (string, []int), tools []rollout.ToolSchema) {
 	for _, t := range turns {
-		if t.Conversation != nil {
-			tools = t.Conversation.Tools
-		}
-		calls, ok, dialect := unread.Check(t, decode, tools)
+		calls, ok, dialect := unread.Check(t, decode, t.ToolsOr(tools))
 		if !calls {
 			continue
 		}

@@ -137,7 +137,7 @@ func (m *manager) rehearseStart(ctx context.Context, rs rollout.State, a context
 	if !m.mustInitialize(&rs) {
 		return rs, nil
 	}
-	v := m.newManagerCall(&contexts.Compaction{Seed: rs.Seed, Rollout: rs, Agent: a, Tools: a.Tools()})
+	v := m.newManagerCall(&contexts.Compaction{Seed: rs.Seed, Rollout: rs, Agent: a, Tools: a.Tools(rs)})
 	v.input.Rehearsal = true
 	data, err := v.initialize(ctx)
 	return withData(rs, data), err

@@ -91,13 +91,13 @@ func (m *manager) rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 // endsWithFirstReply reports whether nothing can answer the model's first reply, as in a job without an environment.
 func endsWithFirstReply(a contexts.Agent) bool {
 	can := a.Env().Abilities()
-	return len(a.Tools()) == 0 && can.Unscored && !can.Moves
+	return len(a.Tools(rollout.State{})) == 0 && !can.ToolsVary && can.Unscored && !can.Moves
 }
 
 // rehearseCalls makes the manager's calls before one made-up turn, and returns the rollout with their changes.
 func (m *manager) rehearseCalls(ctx context.Context, rs rollout.State, a contexts.Agent, why contexts.Reason) (rollout.State, error) {
 	for range rehearsedCalls {
-		c := contexts.Compaction{Seed: rs.Seed, State: rs.Env, Rollout: rs, Agent: a, Tools: a.Tools(), Reason: why}
+		c := contexts.Compaction{Seed: rs.Seed, State: rs.Env, Rollout: rs, Agent: a, Tools: a.Tools(rs), Reason: why}
 		p, err := a.Policy().Prepare(rs.Messages.From(0), c.Tools)
 		if err != nil {
 			return rs, errRehearsed // the manager's rewrites were checked, so the task or the made-up turn is at fault
@@ -126,7 +126,7 @@ func (m *manager) rehearseCalls(ctx context.Context, rs rollout.State, a context
 func withMadeUpTurn(rs rollout.State, a contexts.Agent) rollout.State {
 	text := fmt.Sprintf("%s It is of turn %d.", madeUp, rs.Len())
 	reply, observation := rollout.Assistant(text), rollout.User(text)
-	if tools := a.Env().Abilities().Tools; len(tools) > 0 {
+	if tools := a.Env().Abilities().ToolsIn(&rs); len(tools) > 0 {
 		call := rollout.ToolCall{ID: fmt.Sprintf("call%05d", rs.Len()), Name: tools[0].Name, Arguments: json.RawMessage("{}")}
 		reply = rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}}
 		observation = rollout.ToolResult(call, text)

@@ -8,6 +8,7 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
+	"focus/env"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -91,29 +92,40 @@ func (th *thread) add(messages ...rollout.Message) {
 
 func (th *thread) last() *rollout.Turn { return th.turns[len(th.turns)-1] }
 
-// chooseTools sets the tools that the question's prompt offers: the chosen tools of the environment, and the user's own
-// functions.
-func (th *thread) chooseTools(ofTask []rollout.ToolSchema) error {
-	if th.AllTools && len(ofTask) == 0 {
+// checkTools refuses the tools that a question asks for, if no rollout could have them. ofTask are those that the
+// environment offers now. That it lacks one for the moment is no error, because the model can cause that.
+func (th *thread) checkTools(can env.Abilities, ofTask []rollout.ToolSchema) error {
+	known := slices.Concat(can.Tools, ofTask)
+	isFixed := !can.ToolsVary && !can.RowTools
+	if th.AllTools && len(known) == 0 && !can.ToolsVary {
 		return errors.New("the environment has no tools: remove `tools`, or give it your own functions")
 	}
 	for _, name := range th.TaskTools {
-		if !hasTool(ofTask, name) {
+		if isFixed && !hasTool(known, name) {
 			return fmt.Errorf("the environment has no tool %q: correct the name, or give `tools` the function itself", name)
 		}
 	}
+	for i, tool := range th.OwnTools {
+		if hasTool(th.OwnTools[:i], tool.Name) || th.wants(tool.Name) && hasTool(known, tool.Name) {
+			return fmt.Errorf("two tools are named %q: rename your function", tool.Name)
+		}
+	}
+	return nil
+}
+
+// wants reports whether the question asks for a tool of the environment.
+func (th *thread) wants(name string) bool { return th.AllTools || slices.Contains(th.TaskTools, name) }
+
+// chooseTools sets the tools that the question's next prompt offers: the chosen tools of the environment, and the
+// user's own functions.
+func (th *thread) chooseTools(ofTask []rollout.ToolSchema) {
+	th.tools = []rollout.ToolSchema{}
 	for _, tool := range ofTask {
-		if th.AllTools || slices.Contains(th.TaskTools, tool.Name) {
+		if th.wants(tool.Name) && !hasTool(th.OwnTools, tool.Name) {
 			th.tools = append(th.tools, tool)
 		}
 	}
-	for _, tool := range th.OwnTools {
-		if hasTool(th.tools, tool.Name) {
-			return fmt.Errorf("two tools are named %q: rename your function", tool.Name)
-		}
-		th.tools = append(th.tools, tool)
-	}
-	return nil
+	th.tools = append(th.tools, th.OwnTools...)
 }
 
 func hasTool(tools []rollout.ToolSchema, name string) bool {

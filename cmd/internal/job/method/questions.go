@@ -114,7 +114,9 @@ func (qs *questions) open(th *thread, what json.RawMessage) error {
 	th.messages = asked.messages
 	th.asked = len(asked.messages)
 	if th.AllTools || len(th.TaskTools)+len(th.OwnTools) > 0 {
-		err = th.chooseTools(qs.c.Agent.Env().Abilities().Tools)
+		ofTask := qs.c.TaskTools()
+		err = th.checkTools(qs.c.Agent.Env().Abilities(), ofTask)
+		th.chooseTools(ofTask)
 	}
 	th.apart = th.tools != nil || len(th.Within) > 0 || qs.input.Tool != nil || qs.affords != nil
 	return err
@@ -203,6 +205,9 @@ func (qs *questions) play(ctx context.Context, th *thread, ready *sampled, round
 			return answer{}, errBudgetSpent
 		}
 		if ready == nil {
+			if th.acts() {
+				th.chooseTools(qs.c.TaskTools()) // an action can have changed them
+			}
 			ready = new(qs.sample(ctx, th, 0))
 		}
 		a, err := qs.take(ctx, th, *ready)

@@ -69,7 +69,7 @@ type rolloutReader struct {
 // read takes the next row. With the last one of a rollout, it returns its conversation and reward.
 func (r *rolloutReader) read(s *dataset.Sample, above float64) (one candidate, ended bool) {
 	r.rows = append(r.rows, &dataset.Sample{Row: s.Row, Messages: s.Messages})
-	r.folded = r.folded || afterFold(s)
+	r.folded = r.folded || s.AfterFold()
 	// The conversation is in the last row of the main agent. A later row can belong to a subagent, or hold a reply that
 	// an agent program did not use.
 	ofMainAgent := s.Kind == dataset.KindTask && s.Agent == "" && !s.Unused()
@@ -91,10 +91,6 @@ func (r *rolloutReader) read(s *dataset.Sample, above float64) (one candidate, e
 	return one, true
 }
 
-func afterFold(s *dataset.Sample) bool {
-	return slices.ContainsFunc(s.Spans, func(at dataset.Span) bool { return at.ContextVersion > 0 })
-}
-
 // Beginning returns a conversation that has the given turns of a rollout and a reply after them, or nil. rows are
 // all rows of the rollout.
 func Beginning(rows []*dataset.Sample) *rollout.Solved {
@@ -103,7 +99,7 @@ func Beginning(rows []*dataset.Sample) *rollout.Solved {
 	if first < 0 {
 		return nil
 	}
-	if !afterFold(rows[first]) {
+	if !rows[first].AfterFold() {
 		return SolvedOf(rows[first].Messages)
 	}
 	messages, err := rows[len(rows)-1].Episode(rows)

@@ -14,6 +14,7 @@ from ...boundary.schemas import checked_schema
 from ...boundary.signatures import Signature
 from ...runtime.calls import Call, Unsupported
 from .base import Environment, Options
+from .offered import Offer
 from .resets import columns_for
 
 if TYPE_CHECKING:
@@ -32,9 +33,10 @@ class Aviary(Environment):
         super().__init__(make, options)
         self.tools = [{"name": "call", "description": "", "parameters": {"type": "object"}}]
         self.dataset: Any = None
+        self.first_tools: dict[int, list[Any]] = {}  # what `reset` has returned, by the id of a state that is opening
 
     async def prepare(self, call: Call) -> None:
-        """Reads the tools, which only `reset` knows."""
+        """Reads the usual tools, which only `reset` knows."""
         from aviary.core import TaskDataset
 
         if isinstance(self.make, type) and (missing := Signature.of(self.make).missing(self.options)):
@@ -62,6 +64,7 @@ class Aviary(Environment):
         finally:
             await call.run(first.close)
         self.relays = schemas_of(self.kind, tools)
+        self.tools_vary = bool(tools)
         if not tools and not any(hints):
             self.guesses.add(
                 f"{self.kind.__name__}.step gets a ToolRequestMessage of aviary. Give its parameter that type hint, or `str` for a text"
@@ -107,7 +110,7 @@ class Aviary(Environment):
             state = call.made = await call.run(self.new_of_dataset, self.index_of(row))
             columns = {}
         observation, tools = await call.run(state.reset, **columns)
-        self.check_tools(tools)
+        self.first_tools[id(state)] = tools
         return state, [*prompt_of(frame), *listed(observation)]
 
     def warn_of(self, row: dict[str, Any]) -> None:
@@ -117,12 +120,11 @@ class Aviary(Environment):
                 "its task. Name a TaskDataset with a length, whose get_new_env_by_idx makes each task"
             )
 
-    def check_tools(self, tools: list[Any]) -> None:
-        if schemas_of(self.kind, tools) != self.relays:
-            raise Unsupported(
-                f"the tools of {self.kind.__name__} have changed, but the model sees those of its first reset. "
-                "Keep them the same in all tasks and turns, or make a source of `mix` for each set of tools"
-            )
+    async def offer_of(self, call: Call, state: object, last: Offer | None) -> Offer | None:
+        tools = self.first_tools.pop(id(state), None)
+        if tools is None:
+            tools = getattr(state, "tools", None)
+        return last if tools is None else Offer(schemas_of(self.kind, tools))
 
     async def step(self, call: Call, state: Any, text: str, tool: StepCall | None) -> StepAnswer:
         from aviary.core import Message as AviaryMessage
@@ -135,8 +137,6 @@ class Aviary(Environment):
             action = AviaryMessage(role="assistant", content=reply["content"])
         observations, reward, *flags = await call.run(state.step, action)
         done = any([as_flag(state.step, "an end flag", flag) for flag in flags])  # noqa: C419 - each flag must be read
-        if not done and hasattr(state, "tools"):
-            self.check_tools(state.tools)
         messages = for_wire(state.step, observations)
         check_roles(state.step, messages)
         messages = in_order_of([one["id"] for one in calls], messages)

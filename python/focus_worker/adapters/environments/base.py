@@ -13,6 +13,7 @@ from ...runtime.calls import FRAME, Call
 if TYPE_CHECKING:
     from ...runtime.frames import Frame
     from ...runtime.messages import StepAnswer, StepCall, ToolSchema
+    from .offered import Offer
 
 
 type Options = Mapping[str, object]  # the job's env.args
@@ -46,6 +47,8 @@ class Environment:
     observes = False  # the environment can give a first observation, so a task needs no prompt
     tools: Sequence[ToolSchema] = ()  # the schemas that the model is shown
     relays: Sequence[ToolSchema] | None = None  # the schemas that it is shown instead, as in wire.md
+    tools_vary = False  # a session may offer tools that `tools` lacks
+    row_tools = False  # it offers those of its task, which the frame `open` then has
     relays_reply = False  # one relayed call has all calls of a reply
     branching = ""  # how to branch if the class does not say
     count: int | None = None  # the number of tasks, if the environment has its own
@@ -83,6 +86,10 @@ class Environment:
     async def step(self, call: Call, state: object, text: str, tool: StepCall | None) -> StepAnswer:
         """Returns what the environment answers to a text, or to a call of a tool."""
         raise NotImplementedError
+
+    async def offer_of(self, call: Call, state: object, last: Offer | None) -> Offer | None:
+        """Returns the tools of a session after `open` or `step`. last has those so far. None stands for the usual ones."""
+        return last
 
     async def outcome(self, call: Call, state: object) -> StepAnswer:
         """Returns the `outcome` of an episode that ended early. It is 0 by default, and None if nothing gives a score."""

@@ -17,6 +17,7 @@ from ...boundary.signatures import Signature, is_async
 from ...runtime.blame import JobError
 from ...runtime.calls import FRAME, Call, Unsupported
 from .base import Options, as_written, packages_of, sample
+from .chosen_tools import WithChosenTools
 from .games import (
     adds_get_reward,
     declared_adding,
@@ -29,7 +30,6 @@ from .games import (
 from .resets import Reset, layers_of_game
 from .steps import read_reset, read_step
 from .textworld import RunningScore, feedback_of
-from .tools import WithTools
 
 if TYPE_CHECKING:
     from ...runtime.frames import Frame
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 INDENTED = re.compile(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S")
 
 
-class Gymnasium(WithTools):
+class Gymnasium(WithChosenTools):
     """An environment whose actions are text, with the methods of Gymnasium.
 
     It needs no base class, and can have tools too.

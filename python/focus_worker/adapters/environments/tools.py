@@ -12,16 +12,15 @@ from ...boundary.messages import for_wire, result_content
 from ...boundary.metrics import metrics_of
 from ...boundary.pydantic_types import BadArgument
 from ...boundary.results import as_score, describe, mistake_of, split_mistake
-from ...boundary.schemas import checked_schemas
-from ...boundary.signatures import Signature
 from ...boundary.tool_objects import ToolObject, content_of_result, is_tool_result, marks_of_result
 from ...boundary.tools import self_names
 from ...boundary.typed_tools import TypedTool
 from ...boundary.values import native
 from ...runtime.blame import JobError, evidence_in_tool
-from ...runtime.calls import Call, Limit, Unsupported
-from .base import Environment, as_written, has_aclose, needs_arguments, sample
+from ...runtime.calls import Call, Limit
+from .base import Environment, as_written, has_aclose, sample
 from .games import check_no_game
+from .offered import has_schemas, runs_row_tools, schemas_before_reset
 
 if TYPE_CHECKING:
     from ...runtime.messages import StepAnswer, StepCall, ToolSchema
@@ -40,12 +39,16 @@ class WithTools(Environment):
         """
         hooks = ["aclose"] if has_aclose(self.kind) and not as_written() else []
         described: list[ToolSchema] = []
-        if has_schemas(self.kind):
+        self.describes, self.row_tools = has_schemas(self.kind), runs_row_tools(self.kind)
+        if self.row_tools:
+            hooks.append("operation")
+        if self.describes:
             hooks += ["schemas", "operation"]
             made = sample(self.make, self.options) if made is None else made
-            described = schemas_of(made)
+            described = schemas_before_reset(made)
         names = [name for name in names if name not in hooks]
         self.unused = [name for name in self.unused if name not in hooks]
+        self.described = described
         self.operations = [schema["name"] for schema in described]
         # A class can describe its own methods, and call them from `operation`.
         self.unused = [name for name in self.unused if name not in self.operations]
@@ -114,11 +117,12 @@ class WithTools(Environment):
 
     def run_tool(self, call: Call, state: Any, name: str, arguments: dict[str, object]) -> Any:
         """Returns the awaitable result of a tool."""
-        if name in self.operations:
+        described = call.frame.get("described", self.described)
+        if described and any(schema["name"] == name for schema in described):
             return call.run(state.operation, name, arguments)
-        method = getattr(state, name) if name in self.methods else self.functions.get(name)
-        if method is None:
+        if name not in self.typed:
             raise BadArgument(f"Tool {name} not found.")
+        method = self.functions[name] if name in self.functions else getattr(state, name)
         return self.typed[name].call(call.run, method, arguments)
 
     async def outcome(self, call: Call, state: object) -> StepAnswer:
@@ -128,25 +132,6 @@ class WithTools(Environment):
         if result is None:
             return {"outcome": None, "returned_none": True}
         return as_score(state.get_reward, "outcome", result)
-
-
-def has_schemas(kind: type) -> bool:
-    """Says whether a class describes tools in `schemas()`, and runs them in `operation(name, arguments)`.
-
-    Either method alone is an ordinary tool, such as `schemas` of a database.
-    """
-    if not all(callable(getattr(kind, name, None)) for name in ("schemas", "operation")):
-        return False
-    parameters = Signature.of(kind.operation).missing(self_names(kind, "operation"))  # type: ignore[attr-defined]
-    return parameters[1:] in (["arguments"], ["args"]) and not needs_arguments(kind, "schemas")
-
-
-def schemas_of(game: Any) -> list[ToolSchema]:
-    source = f"{type(game).__name__}.schemas"
-    try:
-        return checked_schemas(game.schemas(), source)
-    except AttributeError as error:
-        raise Unsupported(f"{source} runs once, before any reset: {error}. Set that in __init__") from None
 
 
 def tool_result(name: str, result: object) -> StepAnswer:

@@ -11,16 +11,16 @@ from ...boundary.messages import add_observation, prompt_of
 from ...runtime.blame import JobError
 from ...runtime.calls import Call, Unsupported
 from .base import Options, as_written, needs_arguments, sample
+from .chosen_tools import WithChosenTools
 from .games import misnamed_reward, role_of_step
 from .resets import columns_for
-from .tools import WithTools
 
 if TYPE_CHECKING:
     from ...runtime.frames import Frame
     from ...runtime.messages import StepAnswer, StepCall
 
 
-class Trl(WithTools):
+class Trl(WithChosenTools):
     """A class for TRL's environment_factory: its public methods are the tools, unless it lists them."""
 
     convention = "trl"
