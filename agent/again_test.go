@@ -177,7 +177,7 @@ func TestAForkGoesOnReadingFromItsChunk(t *testing.T) {
 
 func TestCompactByHandMakesAllCallsOfAChain(t *testing.T) {
 	ended := playTask(t, readingAgent(t, Config{}, contexts.AppendOnly{}))
-	s, err := readingAgent(t, Config{}, reader{chunks: 3}).Compact(t.Context(), ended)
+	s, err := readingAgent(t, Config{}, reader{chunks: 3}).Compact(t.Context(), ended, "")
 	require.NoError(t, err)
 	require.Equal(t, "n3", s.Messages.At(s.Messages.Len()-1).Content)
 }
@@ -194,7 +194,7 @@ func TestCompactByHandLeavesAChainThatTheTemplateRefuses(t *testing.T) {
 	}})
 	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
 	require.NoError(t, err)
-	s, err = a.Compact(t.Context(), s)
+	s, err = a.Compact(t.Context(), s, "")
 	require.NoError(t, err)
 	require.Equal(t, rollout.StopRefused, s.Stop)
 }

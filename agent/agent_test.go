@@ -214,8 +214,7 @@ func TestSegmentsContinueOneReply(t *testing.T) {
 	script := func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 		return whole[int(c.N)*4:], nil
 	}
-	segments, err := contexts.NewSegments(4)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 4}
 	a := newAgent(t, Config{Policy: scripted.New(script), Env: counting{}, Context: segments, MaxTokens: 32})
 	require.Equal(t, rollout.EveryDecision{}, a.BranchPoints())
 	s := playTask(t, a)
@@ -245,8 +244,7 @@ func (chunksOnly) Defaults() contexts.Defaults {
 
 func TestPartsThatDoNotFitAreRefused(t *testing.T) {
 	pol := scripted.New(scripted.Say("x"))
-	segments, err := contexts.NewSegments(4)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 4}
 	for _, tc := range []struct {
 		name string
 		cfg  Config

@@ -138,9 +138,9 @@ func TestOnlyACallWhoseSeedIsTakenGetsAnother(t *testing.T) {
 }
 
 func TestTheOrderOfGoroutinesChangesNoSeedAndNoRow(t *testing.T) {
-	numbered := say("a")
+	numbered := parallel("a")
 	numbered.Number = 3
-	questions := []contexts.Question{say("a"), say("a"), say("b"), numbered}
+	questions := []contexts.Question{parallel("a"), parallel("a"), parallel("b"), numbered}
 	play := func(order ...int) ([]string, []int64) {
 		return askedIn(playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
 			var all sync.WaitGroup
@@ -148,7 +148,7 @@ func TestTheOrderOfGoroutinesChangesNoSeedAndNoRow(t *testing.T) {
 				all.Go(func() {
 					turns, _ := c.Ask(ctx, nil, questions[i])
 					if i == 2 {
-						_, _ = c.Ask(ctx, turns, say("b again"))
+						_, _ = c.Ask(ctx, turns, parallel("b again"))
 					}
 				})
 				if order[0] > 0 {

@@ -86,7 +86,7 @@ func TestSeparateQuestionsWithOneNumberAreTwoConversations(t *testing.T) {
 func TestAGoroutineMayAskWhileAnActionEndsTheEpisode(t *testing.T) {
 	for _, isLate := range []bool{false, true} {
 		s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
-			ask := func() { converse(ctx, t, c, contexts.Question{Separate: true}, "a") }
+			ask := func() { converse(ctx, t, c, contexts.Question{Order: contexts.Parallel, Separate: true}, "a") }
 			if isLate {
 				defer inGoroutine(ask)
 			} else {

@@ -19,13 +19,9 @@ import (
 // summary, the rollout keeps its turns, and goes on unfolded or ends as fold_failed; see [Config].MaxFoldFailures.
 //
 // A rollout that has ended keeps its turns, its stop reason and its reward. Only its conversation changes.
-func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
-	return a.CompactWith(ctx, s, "")
-}
-
-// CompactWith is [Agent.Compact] with a text that says what the notes should pay attention to. A manager gets it as
-// [contexts.Compaction].Instructions.
-func (a *Agent) CompactWith(ctx context.Context, s rollout.State, instructions string) (rollout.State, error) {
+//
+// instructions say what the notes should pay attention to, and may be empty; see [contexts.Compaction].Instructions.
+func (a *Agent) Compact(ctx context.Context, s rollout.State, instructions string) (rollout.State, error) {
 	a, err := a.ForTask(&s.Task)
 	if err != nil {
 		return s, err

@@ -14,8 +14,7 @@ import (
 func TestCutReplyIsMarked(t *testing.T) {
 	long := strings.Repeat("x", 200)
 	call := `<tool_call>{"name": "add", "arguments": {"N": "` + long
-	segments, err := contexts.NewSegments(64)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 64}
 	for _, tc := range []struct {
 		name    string
 		cfg     Config

@@ -42,8 +42,7 @@ func newTextReader(t *testing.T, text string) *textReader {
 
 func TestAnEnvironmentGetsTheTextThatItAsksFor(t *testing.T) {
 	const reply = "<think>Hm.</think> left"
-	segments, err := contexts.NewSegments(3)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 3}
 	for text, want := range map[string]string{
 		"":                     "left",
 		env.TextAnswer:         "left",

@@ -309,7 +309,7 @@ func TestCompactLeavesAnOpenReplyAlone(t *testing.T) {
 	list, err := contexts.Combine(segmentsOf(4), keepLast{})
 	require.NoError(t, err)
 	a := newAgent(t, Config{Policy: scripted.New(continuing("abcdef")), Context: list})
-	s, err := a.Compact(t.Context(), startAndAdvance(t, a, 1))
+	s, err := a.Compact(t.Context(), startAndAdvance(t, a, 1), "")
 	require.NoError(t, err)
 	assert.Zero(t, s.Compactions)
 }

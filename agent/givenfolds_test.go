@@ -144,8 +144,7 @@ func TestAStartThatDoesNotFitClosesItsCopy(t *testing.T) {
 
 // Each chunk is an action here, and the parser of chunks does not know that the prompt has opened the reasoning.
 func TestAGivenReplyIsOneChunk(t *testing.T) {
-	segments, err := contexts.NewSegments(100)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 100}
 	a := newAgent(t, Config{Env: counting{}, Context: segments, Policy: speaksWith(t, render.Options{}, chatml("<think>\n"), "hm\n</think>\n\nsix")})
 	played := playTask(t, a)
 	_, end, err := a.Follow(t.Context(), solvedBy(played, 0), "given")

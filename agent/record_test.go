@@ -12,8 +12,7 @@ import (
 )
 
 func TestSegmentsChangeNoMessage(t *testing.T) {
-	segments, err := contexts.NewSegments(2)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 2}
 	for _, c := range []struct {
 		name, text, reasoning, content string
 		config                         Config

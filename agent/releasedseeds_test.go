@@ -14,14 +14,12 @@ import (
 )
 
 // The expected lines are what this test printed at release 0.7.0 (94ee6eb8).
-func TestQuestionsThatNameNoOrderKeepTheirSeedsAndPrompts(t *testing.T) {
+func TestQuestionsKeepTheSeedsAndPromptsOfStoredLogs(t *testing.T) {
 	s := playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
-		inGoroutine(func() {
-			converse(ctx, t, c, contexts.Question{MaxTokens: 30}, "a", "b")
-			converse(ctx, t, c, contexts.Question{Separate: true}, "c", "d")
-			converse(ctx, t, c, contexts.Question{Separate: true, Number: 12}, "e")
-			converse(ctx, t, c, contexts.Question{Number: 11}, "f", "g")
-		})
+		converse(ctx, t, c, contexts.Question{Order: contexts.Parallel, MaxTokens: 30}, "a", "b")
+		converse(ctx, t, c, contexts.Question{Order: contexts.Parallel, Separate: true}, "c", "d")
+		converse(ctx, t, c, contexts.Question{Order: contexts.Parallel, Separate: true, Number: 12}, "e")
+		converse(ctx, t, c, contexts.Question{Order: contexts.Parallel, Number: 11}, "f", "g")
 		converse(ctx, t, c, contexts.Question{}, "h", "i")
 		converse(ctx, t, c, contexts.Question{}, "j")
 		converse(ctx, t, c, contexts.Question{Separate: true}, "k", "l")

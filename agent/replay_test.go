@@ -110,7 +110,7 @@ func diaryCases(t *testing.T) map[string]diaryCase {
 	}
 	second := contexts.Turns{Every: 2}
 	mask := made(contexts.NewMaskObservations(contexts.MaskConfig{Keep: new(1), Trigger: contexts.Turns{}}))
-	segments := made(contexts.NewSegments(16))
+	segments := contexts.Segments{Tokens: 16}
 	tools := made(contexts.NewContextTools())
 	drop := callOf("drop_messages", `{"from": 1, "to": 2}`)
 	return map[string]diaryCase{

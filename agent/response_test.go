@@ -53,8 +53,7 @@ func TestMaxResponseTokens(t *testing.T) {
 }
 
 func TestMaxResponseTokensCountsAllSegments(t *testing.T) {
-	segments, err := contexts.NewSegments(64)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 64}
 	pol := scripted.New(scripted.Say(strings.Repeat("x", 200)))
 	s := playTask(t, newAgent(t, Config{Policy: pol, Env: counting{}, Context: segments, MaxResponseTokens: 100}))
 	require.Equal(t, 100, s.Generated())

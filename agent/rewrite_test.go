@@ -70,7 +70,7 @@ func TestCompactLeavesAFinishedRolloutFinished(t *testing.T) {
 		cfg := Config{Policy: scripted.New(echoing), Env: counting{tools: true}}
 		end := playTask(t, newAgent(t, cfg))
 		cfg.Context = notes
-		s, err := newAgent(t, cfg).Compact(t.Context(), end)
+		s, err := newAgent(t, cfg).Compact(t.Context(), end, "")
 		require.NoError(t, err, name)
 		assert.Equal(t, rollout.StopAnswered, s.Reason(), name)
 		assert.Equal(t, 1.0, reward(t, s), name)
@@ -95,7 +95,7 @@ func TestCompactGoesOnAfterAManagerThatAsksAndDeclines(t *testing.T) {
 	require.NoError(t, err)
 	s, err = a.Step(t.Context(), s)
 	require.NoError(t, err)
-	s, err = a.Compact(t.Context(), s)
+	s, err = a.Compact(t.Context(), s, "")
 	require.NoError(t, err)
 	assert.Equal(t, 1, s.Tagged(rollout.TagFold))
 	assert.Equal(t, 1, s.Messages.Len())
@@ -110,7 +110,7 @@ func TestAStrayResultOfTheEnvironmentStays(t *testing.T) {
 	require.NoError(t, err)
 	s, err = a.Step(t.Context(), s)
 	require.NoError(t, err)
-	s, err = a.Compact(t.Context(), s.WithMessages(s.Messages.At(2))) // a second result of the same call
+	s, err = a.Compact(t.Context(), s.WithMessages(s.Messages.At(2)), "") // a second result of the same call
 	require.NoError(t, err)
 	assert.Equal(t, 4, s.Messages.Len())
 }

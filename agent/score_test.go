@@ -29,7 +29,7 @@ func TestAScoreHasTheLogprobsOfSampling(t *testing.T) {
 	model, err := tinylm.NewPolicy(tinylm.PolicyConfig{})
 	require.NoError(t, err)
 	defer func() { _ = model.Close() }()
-	for name, manager := range map[string]contexts.Manager{"whole": nil, "segments": built(contexts.NewSegments(2))} {
+	for name, manager := range map[string]contexts.Manager{"whole": nil, "segments": contexts.Segments{Tokens: 2}} {
 		a := newAgent(t, Config{Policy: model, Env: counting{}, Context: manager, MaxTokens: 6, MaxSteps: 3})
 		s := playTask(t, a)
 		turns := slices.Collect(s.Turns())

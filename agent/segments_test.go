@@ -56,7 +56,7 @@ func (w watched) Finish(ctx context.Context, s env.Session, a rollout.Action) (e
 }
 
 func segmentsOf(tokens int, stop ...string) contexts.Segments {
-	return contexts.Segments{AppendOnly: contexts.AppendOnly{Continuation: true}, Tokens: tokens}.EndingAt(stop...)
+	return contexts.Segments{Tokens: tokens}.EndingAt(stop...)
 }
 
 // outcome is what segments must not change.

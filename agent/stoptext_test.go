@@ -204,8 +204,7 @@ func TestTheLoopStopsAtItsStopStrings(t *testing.T) {
 		require.Contains(t, scripted.Call{Prompt: policy.Prompt{Tokens: s.Last().Prefix()}}.Text(), add(2)+"<|im_end|>")
 	})
 	t.Run("over two segments, and not in their reasoning", func(t *testing.T) {
-		segments, err := contexts.NewSegments(5)
-		require.NoError(t, err)
+		segments := contexts.Segments{Tokens: 5}
 		const reply = "<think></answer></think>" + answer
 		s := playTask(t, newAgent(t, Config{Policy: newWriter(reply + " and on"), Env: counting{}, Context: segments, Stop: []string{"</answer>"}}))
 		require.Equal(t, len(reply), s.Generated())

@@ -58,8 +58,7 @@ func TestPromptsThatOpenTheReasoning(t *testing.T) {
 
 // A reply of several segments is judged when it is whole, by what it answers.
 func TestSegmentsJudgeTheAnswerAlone(t *testing.T) {
-	segments, err := contexts.NewSegments(4)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 4}
 	for name, c := range map[string]struct{ header, text, want string }{
 		"the prompt opens the reasoning": {"<think>\n", "is it 3?\n</think>\n\nI give up", "I give up"},
 		"the reply opens it":             {"", "<think>is it 3?</think>I give up", "I give up"},
@@ -81,8 +80,7 @@ func TestSegmentsJudgeTheAnswerAlone(t *testing.T) {
 }
 
 func TestCutSegmentsInAThinkBlockOfThePromptAreNoAnswer(t *testing.T) {
-	segments, err := contexts.NewSegments(4)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 4}
 	pol := scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 		return scripted.Encode("3or4 and so on"), nil
 	})

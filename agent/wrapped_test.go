@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
+	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -26,7 +27,7 @@ func seedsAndRows(s rollout.State) string {
 	return fmt.Sprint(seeds, rowsOf(s), s.Generated())
 }
 
-func TestAQuestionThatNamesItsOrderIsTheSameInAnyGoroutine(t *testing.T) {
+func TestAQuestionIsTheSameInAnyGoroutine(t *testing.T) {
 	play := func(order contexts.Order, run func(func())) string {
 		return seedsAndRows(playOnce(t, Config{}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
 			run(func() {
@@ -42,12 +43,12 @@ func TestAQuestionThatNamesItsOrderIsTheSameInAnyGoroutine(t *testing.T) {
 		}))
 	}
 	directly := func(f func()) { f() }
-	inOrder, parallel := play(0, directly), play(0, inGoroutine)
+	inOrder, unordered := play(0, directly), play(contexts.Parallel, directly)
 	assert.Contains(t, inOrder, "[2 task 3 fold]")
-	assert.NotEqual(t, inOrder, parallel)
+	assert.NotEqual(t, inOrder, unordered)
 	for _, run := range []func(func()){directly, inGoroutine} {
 		assert.Equal(t, inOrder, play(contexts.InOrder, run))
-		assert.Equal(t, parallel, play(contexts.Parallel, run))
+		assert.Equal(t, unordered, play(contexts.Parallel, run))
 	}
 }
 
@@ -56,7 +57,6 @@ func TestASubAgentInOrderActsFromAnyGoroutine(t *testing.T) {
 		inGoroutine(func() {
 			q := say(add(10))
 			q.Acts = true
-			q.Order = contexts.InOrder
 			turn, _ := c.AskOne(ctx, q)
 			_, err = c.Act(ctx, turn)
 		})
@@ -89,30 +89,53 @@ func TestParallelQuestionsShareTheBudget(t *testing.T) {
 		// Here 150 are left, which is just enough for three.
 		{220, 40, 3, 3},
 	} {
-		for _, order := range []contexts.Order{0, contexts.Parallel} {
-			synctest.Test(t, func(t *testing.T) {
-				m := once{contexts.Base{Trigger: eachTurn{}}, func(ctx context.Context, in *contexts.Compaction) (contexts.Result, error) {
-					var all sync.WaitGroup
-					for i := range questions {
-						q := say(strings.Repeat(fmt.Sprint(i), c.length))
-						q.MaxTokens = most
-						q.Order = order
-						all.Go(func() { _, _ = in.AskOne(ctx, q) })
-					}
-					all.Wait()
-					return contexts.Result{Unchanged: true}, nil
-				}}
-				var server slowly
-				s := playTask(t, newAgent(t, Config{Policy: scripted.New(server.reply), Env: counting{tools: true}, Context: m, MaxRolloutTokens: c.limit}))
-				assert.EqualValues(t, server.ids.Load(), s.Generated(), c)
-				assert.True(t, c.limit == 0 || s.Generated() <= c.limit, "%v: %d ids", c, s.Generated())
-				assert.EqualValues(t, c.atOnce, server.mostRunning.Load(), c)
-				texts, _ := askedIn(s)
-				assert.Len(t, slices.DeleteFunc(texts, func(text string) bool { return len(text) < c.length }), c.whole, c)
-				assert.Equal(t, 1.0, reward(t, s), "the last reply has its tokens")
-			})
-		}
+		synctest.Test(t, func(t *testing.T) {
+			m := once{contexts.Base{Trigger: eachTurn{}}, func(ctx context.Context, in *contexts.Compaction) (contexts.Result, error) {
+				var all sync.WaitGroup
+				for i := range questions {
+					q := say(strings.Repeat(fmt.Sprint(i), c.length))
+					q.MaxTokens = most
+					q.Order = contexts.Parallel
+					all.Go(func() { _, _ = in.AskOne(ctx, q) })
+				}
+				all.Wait()
+				return contexts.Result{Unchanged: true}, nil
+			}}
+			var server slowly
+			s := playTask(t, newAgent(t, Config{Policy: scripted.New(server.reply), Env: counting{tools: true}, Context: m, MaxRolloutTokens: c.limit}))
+			assert.EqualValues(t, server.ids.Load(), s.Generated(), c)
+			assert.True(t, c.limit == 0 || s.Generated() <= c.limit, "%v: %d ids", c, s.Generated())
+			assert.EqualValues(t, c.atOnce, server.mostRunning.Load(), c)
+			texts, _ := askedIn(s)
+			assert.Len(t, slices.DeleteFunc(texts, func(text string) bool { return len(text) < c.length }), c.whole, c)
+			assert.Equal(t, 1.0, reward(t, s), "the last reply has its tokens")
+		})
 	}
+}
+
+func parallel(text string) contexts.Question {
+	q := say(text)
+	q.Order = contexts.Parallel
+	return q
+}
+
+func TestQuestionsInOrderThatOverlapAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := once{contexts.Base{Trigger: eachTurn{}}, func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+			var all sync.WaitGroup
+			defer all.Wait()
+			all.Go(func() { _, _ = c.AskOne(ctx, say("first")) })
+			synctest.Wait()
+			_, errOfOne := c.AskOne(ctx, say("second"))
+			_, err := c.Ask(ctx, nil, say("third"))
+			assert.Equal(t, errOfOne, err)
+			return contexts.Result{}, err
+		}}
+		a := newAgent(t, Config{Policy: scripted.New(new(slowly).reply), Env: counting{tools: true}, Context: m})
+		_, err := a.Play(t.Context(), Expansion{Task: rollout.Task{ID: "t"}, Branch: "0"})
+		assert.ErrorContains(t, err, "Order: contexts.Parallel")
+		assert.Equal(t, blame.Job, blame.Of(err), "another try must not hide it")
+	})
 }
 
 func TestAQuestionThatWaitsForTheBudgetEndsWithItsContext(t *testing.T) {
@@ -123,7 +146,7 @@ func TestAQuestionThatWaitsForTheBudgetEndsWithItsContext(t *testing.T) {
 			synctest.Wait()
 			short, cancel := context.WithTimeout(ctx, time.Millisecond)
 			defer cancel()
-			_, err := c.AskOne(short, say("second"))
+			_, err := c.AskOne(short, parallel("second"))
 			assert.ErrorIs(t, err, context.DeadlineExceeded)
 			all.Wait()
 			return contexts.Result{Unchanged: true}, nil

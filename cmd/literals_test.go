@@ -122,7 +122,7 @@ func literals() []literal {
 		{pointer: &contexts.Base{}, like: contexts.AppendOnly{}},
 		{pointer: &contexts.AppendOnly{}},
 		{pointer: &contexts.List{}, like: contexts.AppendOnly{}},
-		{pointer: &contexts.Segments{Tokens: 3}, like: checked(contexts.NewSegments(3))},
+		{pointer: &contexts.Segments{Tokens: 3}, like: contexts.Segments{Tokens: 3}},
 		{pointer: &contexts.KeepRecent{Base: third, Keep: 2}, like: checked(contexts.NewKeepRecent(2, third.Trigger))},
 		{pointer: &contexts.Summarize{}, like: checked(contexts.NewSummarize(contexts.SummarizeConfig{}))},
 		{pointer: &contexts.Summarize{Base: third}, like: checked(contexts.NewSummarize(contexts.SummarizeConfig{Trigger: third.Trigger}))},

@@ -79,7 +79,7 @@ func (reSum) Compact(ctx context.Context, c contexts.Compaction) (contexts.Resul
 		}
 	}
 	request := rollout.User(fmt.Sprintf(reSumRequest, strings.Join(record, "\n\n")))
-	turn, err := c.AskOne(ctx, contexts.Question{Order: contexts.InOrder, Messages: []rollout.Message{request}, MaxTokens: 2048, Untrained: true})
+	turn, err := c.AskOne(ctx, contexts.Question{Messages: []rollout.Message{request}, MaxTokens: 2048, Untrained: true})
 	if err != nil {
 		return contexts.Result{}, err
 	}
@@ -125,7 +125,7 @@ func (supo) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result
 		lastReply--
 	}
 	request := append(c.Messages[:lastReply], rollout.User(supoRequest))
-	turn, err := c.AskOne(ctx, contexts.Question{Order: contexts.InOrder, Messages: request, MaxTokens: 1024})
+	turn, err := c.AskOne(ctx, contexts.Question{Messages: request, MaxTokens: 1024})
 	if err != nil {
 		return contexts.Result{}, err
 	}

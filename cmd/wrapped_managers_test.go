@@ -94,7 +94,7 @@ func managerRow(name string, roundCalls int, bare contexts.Manager, concrete ...
 }
 
 func managers() partKind[contexts.Manager] {
-	segments := checked(contexts.NewSegments(40))
+	segments := contexts.Segments{Tokens: 40}
 	recent := checked(contexts.NewKeepRecent(2, contexts.Turns{Every: 3}))
 	mask := checked(contexts.NewMaskObservations(contexts.MaskConfig{Trigger: contexts.Turns{}, Keep: new(1)}))
 	notes := checked(contexts.NewSummarize(contexts.SummarizeConfig{Trigger: contexts.StateCounter{}}))

@@ -1,7 +1,6 @@
 package contexts
 
 import (
-	"context"
 	"fmt"
 
 	"focus/policy"
@@ -28,14 +27,6 @@ func (m AppendOnly) CheckPolicy(p policy.Policy) error {
 		return fmt.Errorf("context: continue a reply, as segments and continuation do: %w; choose a token-id policy such as server or local", policy.ErrInexact)
 	}
 	return nil
-}
-
-// Initialize makes the same check as CheckPolicy.
-func (m AppendOnly) Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
-	if err := m.CheckPolicy(a.Policy()); err != nil {
-		return rs, err
-	}
-	return m.Base.Initialize(ctx, rs, a)
 }
 
 // Prepare sends the ids of an unfinished reply, so that the model continues it. In all

@@ -13,24 +13,17 @@ import (
 	"focus/rollout"
 )
 
-func segments(t testing.TB, tokens int) contexts.Segments {
-	t.Helper()
-	m, err := contexts.NewSegments(tokens)
-	require.NoError(t, err)
-	return m
-}
-
 // Segments sets the reply limit, the final answer, the branch points and the action kind.
 // It also checks the policy.
 func TestSegmentsDefaults(t *testing.T) {
-	m := segments(t, 256)
+	m := contexts.Segments{Tokens: 256}
 	require.Equal(t, contexts.Defaults{
 		MaxTokens: 256, FinalAnswer: false, Action: rollout.ActionTokenChunk, BranchPoints: rollout.EveryDecision{},
 	}, m.Defaults())
 	require.ErrorIs(t, m.CheckPolicy(words{}), policy.ErrInexact)
 	require.NoError(t, m.CheckPolicy(scripted.New(scripted.Say("x"))))
 	for _, tokens := range []int{0, -1} {
-		_, err := contexts.NewSegments(tokens)
+		err := contexts.Segments{Tokens: tokens}.CheckPolicy(scripted.New(nil))
 		require.ErrorContains(t, err, "must be at least 1")
 	}
 }
@@ -55,10 +48,7 @@ func TestAppendOnlyDefaults(t *testing.T) {
 	d.BranchPoints = nil // TestBranchPointsOf has them
 	require.Equal(t, contexts.Defaults{FinalAnswer: true}, d)
 	require.NoError(t, m.CheckPolicy(words{}), "whole conversations need no exact ids")
-	_, err := m.Initialize(t.Context(), rollout.State{}, of{policy: words{}})
-	require.NoError(t, err)
-	_, err = contexts.AppendOnly{Continuation: true}.Initialize(t.Context(), rollout.State{}, of{policy: words{}})
-	require.ErrorIs(t, err, policy.ErrInexact, "checked before the rollout starts, too")
+	require.ErrorIs(t, contexts.AppendOnly{Continuation: true}.CheckPolicy(words{}), policy.ErrInexact)
 }
 
 // With Continuation the prompt has the exact ids of an unfinished reply. After a finished
@@ -68,7 +58,7 @@ func TestContinuationPreparesExactPrompts(t *testing.T) {
 	pol := scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 		return whole[8*c.N:], nil
 	})
-	m := segments(t, 8)
+	m := contexts.Segments{Tokens: 8}
 	a, err := agent.New(agent.Config{Policy: pol, Env: environment(t, envConfig{Words: true}), Context: m})
 	require.NoError(t, err)
 	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
@@ -96,7 +86,7 @@ func TestContinuationPreparesExactPrompts(t *testing.T) {
 // Each branch of an unfinished reply has its own ids.
 func TestBranchesOfOneReplyAreIndependent(t *testing.T) {
 	say := scripted.Replay(scripted.Encode("12345678"), scripted.Encode("left....!"), scripted.Encode("right...!"))
-	a, err := agent.New(agent.Config{Policy: scripted.New(say), Env: environment(t, envConfig{Words: true}), Context: segments(t, 8)})
+	a, err := agent.New(agent.Config{Policy: scripted.New(say), Env: environment(t, envConfig{Words: true}), Context: contexts.Segments{Tokens: 8}})
 	require.NoError(t, err)
 	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
 	require.NoError(t, err)

@@ -40,8 +40,7 @@ type Question struct {
 	// Acts says that the reply may go to [Compaction.Act], so its calls must not repeat the ids of the rollout's calls.
 	// It implies Separate. Tools then defaults to [Compaction.TaskTools].
 	Acts bool
-	// Order says whether other questions can run at the same time. Default: [InOrder] in the goroutine in which the agent
-	// has called the manager, and [Parallel] in any other. Set it, so that a wrapper with a goroutine changes no row.
+	// Order says whether other questions can run at the same time. Default: [InOrder].
 	Order Order
 	// Number counts the requests of one compaction from 1, and decides the seed. By default it follows from the earlier
 	// turns. If parallel questions are equal, give each its own number: each then gets the same reply in every run. If
@@ -54,8 +53,9 @@ type Order uint8
 
 const (
 	// InOrder is for a question that is asked after the earlier ones have ended, from whichever goroutine. Its position
-	// decides its seed. It can continue the previous question, and it can act.
-	InOrder Order = iota + 1
+	// decides its seed. It can continue the previous question, and it can act. If it overlaps with another question
+	// in order, it gets an error that stops the job.
+	InOrder Order = iota
 	// Parallel is for a question that can run beside others. What it asks decides its seed, or else [Question].Number.
 	// If the rollout's budget is too small for all of them, those that come last are cut, so timing decides which.
 	Parallel
@@ -72,12 +72,16 @@ func (c *Compaction) QuestionTokens() int {
 // The question may continue the previous one. The turn has the text in Reply.Content, and the logprobs of
 // the sampled ids in Logprobs.
 func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, error) {
+	leave, err := c.Asked.enter(q.Order)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	var earlier []*rollout.Turn
-	q.Order = orderOf(&q)
 	if !c.isSeparate(&q) && q.Order == InOrder {
 		earlier = c.Asked.inOrder()
 	}
-	turns, err := c.Ask(ctx, earlier, q)
+	turns, err := c.ask(ctx, earlier, q)
 	if err != nil {
 		return nil, err
 	}
@@ -91,9 +95,18 @@ func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, err
 // unless the question is Untrained.
 //
 // Each call has its own seed, and all calls share the budget of the rollout. Goroutines that Compact has started may
-// ask too; see [Question].Order. Compact must wait for them.
+// ask too, and Compact must wait for them. Questions that run at the same time need the order [Parallel].
 func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Question) ([]*rollout.Turn, error) {
-	r := &request{isOrdered: c.Asked != nil && orderOf(&q) == InOrder}
+	leave, err := c.Asked.enter(q.Order)
+	if err != nil {
+		return earlier, err
+	}
+	defer leave()
+	return c.ask(ctx, earlier, q)
+}
+
+func (c *Compaction) ask(ctx context.Context, earlier []*rollout.Turn, q Question) ([]*rollout.Turn, error) {
+	r := &request{isOrdered: c.Asked != nil && q.Order == InOrder}
 	// Only a question in order is refused after the episode has ended. If a parallel one were refused, timing would
 	// decide whether the rollout has its turn.
 	if r.isOrdered && c.Asked.HasEnded {

@@ -242,7 +242,7 @@ func (inReply) ShouldCompact(s rollout.State, _ policy.Prompt, _ contexts.Agent)
 
 func TestAQuestionInsideAReplyDoesNotShowIt(t *testing.T) {
 	w := evenWalk(1, 1)
-	s := w.play(t, agent.Config{}, segments(t, 1000).EndingAt("</tool_call>"), inReply{asking(onLive)})
+	s := w.play(t, agent.Config{}, contexts.Segments{Tokens: 1000}.EndingAt("</tool_call>"), inReply{asking(onLive)})
 	assert.Equal(t, "t f tt", rowTags(s))
 	assert.NotContains(t, w.foldPrompts[0], "0.0")
 	assert.Equal(t, []string{`assistant: {"page": "0.0"}`, "tool: (0.0 x 0.0)", "assistant: 42"}, told(s))

@@ -2,11 +2,14 @@ package contexts
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"focus/internal/fault/blame"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )
@@ -36,6 +39,9 @@ type Asked struct {
 	Workspace rollout.Workspace
 	// HasEnded says that the last turn of the questions ends the rollout.
 	HasEnded bool
+
+	// runsInOrder says that a question that is [InOrder] is running.
+	runsInOrder atomic.Bool
 
 	mu     sync.Mutex
 	closed bool
@@ -76,6 +82,21 @@ func (a *Asked) Close() []*rollout.Turn {
 	defer a.mu.Unlock()
 	a.closed = true
 	return a.Turns
+}
+
+// errOverlap stops the job. Another try could succeed by its timing, and would then have other seeds in each run.
+var errOverlap = blame.Mark(blame.Job, errors.New(
+	"ask: two questions run at the same time, so timing would decide their seeds: set `Order: contexts.Parallel` in each, or ask one after the other"))
+
+// enter refuses a question in order while another one runs. Call leave when the question has ended. The receiver may be nil.
+func (a *Asked) enter(order Order) (leave func(), err error) {
+	if a == nil || order != InOrder {
+		return func() {}, nil
+	}
+	if !a.runsInOrder.CompareAndSwap(false, true) {
+		return nil, errOverlap
+	}
+	return func() { a.runsInOrder.Store(false) }, nil
 }
 
 // seedName decides the seed of a request. Among the requests with one number, only one has an empty variant.

@@ -31,7 +31,8 @@
 //
 // Besides changing messages, it can use the policy:
 //
-//   - [Compaction.AskOne] and [Compaction.Ask] sample a reply to any messages. That reply is trained. Name its [Order].
+//   - [Compaction.AskOne] and [Compaction.Ask] sample a reply to any messages. That reply is trained.
+//     Questions that run at the same time need the order [Parallel].
 //   - [Compaction.Act] runs the calls of such a reply in the environment, as those of a sub-agent.
 //   - [Compaction.Score] returns the logprobs of a given text.
 //   - [Result].Writes adds text to a reply. That text is not trained.

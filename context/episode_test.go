@@ -27,7 +27,7 @@ func TestAManagerChangesTheRowsAndNeverTheEpisode(t *testing.T) {
 	retold := summarize(t, contexts.SummarizeConfig{Trigger: second})
 	masks := mask(t, contexts.MaskConfig{Trigger: second, Keep: new(1)})
 	// Each call has two segments, and the answer has one.
-	halves := segments(t, 1000).EndingAt("</tool_call>")
+	halves := contexts.Segments{Tokens: 1000}.EndingAt("</tool_call>")
 	for _, c := range []struct {
 		name    string
 		manager contexts.Manager

@@ -119,12 +119,8 @@ func spell(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 }
 
 // Each segment is a turn at which a search can branch. Together they are one reply.
-func ExampleNewSegments() {
-	manager, err := contexts.NewSegments(4)
-	if err != nil {
-		panic(err)
-	}
-	s := talk(spell, manager, 3)
+func ExampleSegments() {
+	s := talk(spell, contexts.Segments{Tokens: 4}, 3)
 	for turn := range s.Turns() {
 		fmt.Println(string(scripted.Bytes{}.AppendBytes(nil, turn.Sampled())))
 	}

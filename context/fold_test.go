@@ -52,7 +52,7 @@ func TestThePenaltyForMalformedNotes(t *testing.T) {
 func TestAFoldThatCannotWaitKeepsFewerTurns(t *testing.T) {
 	w := evenWalk(2, 10)
 	a := w.agent(t, agent.Config{}, summarize(t, contexts.SummarizeConfig{KeepTurns: 2}))
-	s, err := a.Compact(t.Context(), steps(t, a, start(t, a), 2))
+	s, err := a.Compact(t.Context(), steps(t, a, start(t, a), 2), "")
 	assert.NoError(t, err)
 	assert.Equal(t, "tt f t", rowTags(steps(t, a, s, 1)))
 	assert.Equal(t, []int{1}, w.shown(w.prompts[2]), "the notes must replace a turn")

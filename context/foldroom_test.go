@@ -68,7 +68,7 @@ func onePictureAtATime(t *testing.T, c contexts.SummarizeConfig) *agent.Agent {
 
 func TestSmallPicturesAreLeftOutWhenTheRecordCannotGetShorter(t *testing.T) {
 	a := onePictureAtATime(t, contexts.SummarizeConfig{MaxReplyTokens: 100})
-	s, err := a.Compact(t.Context(), afterPictures(t, a))
+	s, err := a.Compact(t.Context(), afterPictures(t, a), "")
 	require.NoError(t, err)
 	require.Equal(t, 1, s.Folds())
 	assert.Equal(t, "b", pictureNames(s.Last().Context), "c stays after the fold, and of the others the oldest are left out")
@@ -79,7 +79,7 @@ func TestARecentReplyCountsWithAllItsSampledIDs(t *testing.T) {
 	w := evenWalk(3, 10)
 	w.before = strings.Repeat(" ", 400)
 	a := w.agent(t, agent.Config{}, prefix(t, contexts.PrefixSummaryConfig{KeepRecentTokens: 400}))
-	s, err := a.Compact(t.Context(), steps(t, a, start(t, a), 3))
+	s, err := a.Compact(t.Context(), steps(t, a, start(t, a), 3), "")
 	require.NoError(t, err)
 	steps(t, a, s, 1)
 	assert.Equal(t, []int{2}, w.shown(w.prompts[3]))

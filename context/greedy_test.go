@@ -38,7 +38,7 @@ func TestTheEmbeddedModelGivesTheSameIDsInSegments(t *testing.T) {
 	for i := range 6 {
 		task := world.Abilities().Task(1, i)
 		want, whole := play(task, folding)
-		got, cut := play(task, combine(t, segments(t, 7).EndingAt(`": `, "\n"), folding))
+		got, cut := play(task, combine(t, contexts.Segments{Tokens: 7}.EndingAt(`": `, "\n"), folding))
 		require.Equal(t, want, got)
 		require.Equal(t, whole.Scores(), cut.Scores())
 		require.Positive(t, whole.Compactions)

@@ -69,7 +69,7 @@ func TestMaskingKeepsEditedGuidedNotes(t *testing.T) {
 	notes := rollout.ToolResult(call, firstWords)
 	notes.Summary = true
 	page := rollout.ToolResult(call, strings.Repeat("x", 5000))
-	s, err := a.Compact(t.Context(), start(t, a).WithMessages(reply, notes, reply, page, reply, page))
+	s, err := a.Compact(t.Context(), start(t, a).WithMessages(reply, notes, reply, page, reply, page), "")
 	require.NoError(t, err)
 	assert.Len(t, effects(s), 1)
 	assert.Equal(t, "at*atat", outline(s))
@@ -107,7 +107,7 @@ func TestWhereGuidedNotesStand(t *testing.T) {
 		for _, messages := range c.turns {
 			s = s.WithMessages(messages...)
 		}
-		s, err := a.Compact(t.Context(), s)
+		s, err := a.Compact(t.Context(), s, "")
 		require.NoError(t, err, name)
 		assert.Equal(t, c.want, outline(s), name)
 	}

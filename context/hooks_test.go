@@ -136,7 +136,7 @@ func TestDefaultsOfAManager(t *testing.T) {
 	state, err := contexts.Base{}.Relieve(3)
 	require.NoError(t, err)
 	require.Equal(t, 3, state)
-	_, err = a.Compact(t.Context(), s)
+	_, err = a.Compact(t.Context(), s, "")
 	require.ErrorContains(t, err, "does not compact")
 }
 

@@ -41,7 +41,8 @@ func managerKinds() *config.Registry[*testing.T, contexts.Manager] {
 		return m, nil
 	})
 	config.Register(r, "segments", "", func(_ *testing.T, c contexts.Segments) (contexts.Manager, error) {
-		return contexts.NewSegments(c.Tokens)
+		m := contexts.Segments{Tokens: c.Tokens}
+		return m, m.Validate()
 	})
 	config.Register(r, "keep_recent", "", func(t *testing.T, c triggered[keepKeys]) (contexts.Manager, error) {
 		return contexts.NewKeepRecent(c.Own.Keep, buildTrigger(t, c.Trigger))

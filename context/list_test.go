@@ -79,7 +79,7 @@ func (m counting) Apply(ctx context.Context, rs rollout.State, action rollout.Ac
 
 func TestEachManagerGetsEachWholeReplyOnce(t *testing.T) {
 	var calls []string
-	list := combine(t, counting{name: "a", calls: &calls}, segments(t, 2), counting{name: "b", calls: &calls})
+	list := combine(t, counting{name: "a", calls: &calls}, contexts.Segments{Tokens: 2}, counting{name: "b", calls: &calls})
 	a := playing(t, envConfig{}, list, 1, "42", "!")
 	require.Equal(t, 2, play(t, a).Len())
 	require.Equal(t, []string{"a prepares", "b prepares", "a records 42!", "b records 42!", "a applies", "b applies"}, calls)
@@ -87,7 +87,7 @@ func TestEachManagerGetsEachWholeReplyOnce(t *testing.T) {
 }
 
 func TestListsThatCannotWorkAreRefused(t *testing.T) {
-	_, err := contexts.Combine(segments(t, 2), contexts.AppendOnly{Continuation: true})
+	_, err := contexts.Combine(contexts.Segments{Tokens: 2}, contexts.AppendOnly{Continuation: true})
 	require.ErrorContains(t, err, "0 and 1 both cut replies")
 	_, err = agent.New(agent.Config{
 		Policy: scripted.NewWindow(nil, 100), Env: environment(t, envConfig{}),
@@ -134,7 +134,7 @@ func TestWhatAFoldStoresIsThereLaterInItsBranch(t *testing.T) {
 		a := playing(t, envConfig{}, list, 20, store("first"), store("second"), "notes", recall)
 		root := start(t, a)
 		before := steps(t, a, root, 1)
-		folded, err := a.Compact(t.Context(), before)
+		folded, err := a.Compact(t.Context(), before, "")
 		require.NoError(t, err)
 		require.Equal(t, place, folded.Last().InPlace)
 		require.Equal(t, "second", result(steps(t, a, folded, 1)))

@@ -40,12 +40,13 @@ func (p withoutIDs) Abilities() policy.Abilities {
 	return can
 }
 
-func TestALiteralOfSegmentsNeedsIDsOnlyForACutReply(t *testing.T) {
-	for tokens, want := range map[int]error{8: policy.ErrInexact, 64: nil} {
-		a, err := agent.New(agent.Config{Policy: withoutIDs{scripted.New(oneSentence)}, Env: environment(t, envConfig{Words: true}), Context: contexts.Segments{Tokens: tokens}})
-		require.NoError(t, err)
-		_, err = a.Play(t.Context(), agent.Expansion{Task: rollout.Task{ID: "t"}, Branch: "0"})
-		assert.ErrorIs(t, err, want, "%d tokens", tokens)
+func TestSegmentsRefuseAPolicyWithoutIDsAtTheStart(t *testing.T) {
+	cut := contexts.Segments{Tokens: 64}
+	list, err := contexts.Combine(cut)
+	require.NoError(t, err)
+	for _, m := range []contexts.Manager{cut, list, struct{ contexts.Manager }{cut}} {
+		_, err := agent.New(agent.Config{Policy: withoutIDs{scripted.New(oneSentence)}, Env: environment(t, envConfig{Words: true}), Context: m})
+		assert.ErrorIs(t, err, policy.ErrInexact, "%T", m)
 	}
 }
 

@@ -256,6 +256,8 @@ type Agent interface {
 	Sampling() rollout.SamplingParams
 	// Tools returns the environment's tools in the next turn of a rollout, followed by the manager's.
 	Tools(rs rollout.State) []rollout.ToolSchema
+	// Score returns the logprobs that the policy gives to the reply of each request; see [Compaction.Score].
+	Score(ctx context.Context, task rollout.Task, requests ...rollout.ScoreRequest) ([]rollout.ScoreResult, error)
 	// Derive returns a copy of the agent that plays in another environment.
 	Derive(w env.Env, d Derivation) (Runner, error)
 }

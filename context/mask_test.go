@@ -110,7 +110,7 @@ func TestMaskingSparesTheResultsOfNamedTools(t *testing.T) {
 		}
 		s = s.WithMessages(rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}}, result)
 	}
-	s, err := a.Compact(t.Context(), s)
+	s, err := a.Compact(t.Context(), s, "")
 	require.NoError(t, err)
 	var results []string
 	for _, m := range s.Messages.All() {

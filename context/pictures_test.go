@@ -84,7 +84,7 @@ func TestWhichPicturesAFoldShowsAndKeeps(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := &walk{window: c.window, wrap: sees}
 			a := w.agent(t, agent.Config{}, c.manager)
-			s, err := a.Compact(t.Context(), afterPictures(t, a))
+			s, err := a.Compact(t.Context(), afterPictures(t, a), "")
 			require.NoError(t, err)
 			next, err := a.Next(s)
 			require.NoError(t, err)

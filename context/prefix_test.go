@@ -201,14 +201,14 @@ func TestReasonsOfACompaction(t *testing.T) {
 	a := prefixAgent(t, c, scripted.Say(look("a"), look("b"), "summed up", "42"))
 	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
 	require.NoError(t, err)
-	same, err := a.Compact(t.Context(), s)
+	same, err := a.Compact(t.Context(), s, "")
 	require.NoError(t, err)
 	require.Equal(t, s, same, "there is nothing to cut, and it costs nothing")
 	for range 2 {
 		s, err = a.Step(t.Context(), s)
 		require.NoError(t, err)
 	}
-	s, err = a.Compact(t.Context(), s)
+	s, err = a.Compact(t.Context(), s, "")
 	require.NoError(t, err)
 	require.Equal(t, 1, s.Compactions)
 	require.Equal(t, []contexts.Reason{contexts.ReasonManual, contexts.ReasonManual}, reasons)

@@ -318,7 +318,7 @@ func TestAManualCompactionDoesNotUseThePlan(t *testing.T) {
 		s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
 		require.NoError(t, err)
 		s = advance(t, a, s, func(s rollout.State) bool { return s.Len() == 9 })
-		s, err = a.CompactWith(t.Context(), s, "Keep the page numbers.")
+		s, err = a.Compact(t.Context(), s, "Keep the page numbers.")
 		require.NoError(t, err)
 		require.Contains(t, textOf(s.Last().Prefix()), "Keep the page numbers.")
 	})

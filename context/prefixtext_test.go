@@ -56,7 +56,7 @@ func (h *byHand) compact(instructions, notes string) string {
 	h.next = notes
 	asked := len(h.prompts)
 	var err error
-	h.state, err = h.agent.CompactWith(h.t.Context(), h.state, instructions)
+	h.state, err = h.agent.Compact(h.t.Context(), h.state, instructions)
 	require.NoError(h.t, err)
 	require.Len(h.t, h.prompts, asked+1)
 	return h.prompts[asked]

@@ -52,8 +52,7 @@ func TestAPromptThatStaysAboveTheTriggerIsSent(t *testing.T) {
 func TestManages(t *testing.T) {
 	recent, err := contexts.NewKeepRecent(0, nil)
 	require.NoError(t, err)
-	segments, err := contexts.NewSegments(8)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 8}
 	require.True(t, contexts.Manages(recent))
 	require.False(t, contexts.Manages(contexts.KeepRecent{}), "without a trigger it never compacts")
 	require.False(t, contexts.Manages(contexts.AppendOnly{}))

@@ -186,7 +186,7 @@ func TestARequestKeepsItsPictures(t *testing.T) {
 	m := summarize(t, contexts.SummarizeConfig{Trigger: contexts.Turns{Every: 100}})
 	a, err := agent.New(agent.Config{Policy: sees(scripted.New(scripted.Say(look("a"), "notes"))), Env: environment(t, envConfig{}), Context: m})
 	require.NoError(t, err)
-	s, err := a.Compact(t.Context(), steps(t, a, start(t, a).WithMessages(rollout.Assistant("Done."), request), 1))
+	s, err := a.Compact(t.Context(), steps(t, a, start(t, a).WithMessages(rollout.Assistant("Done."), request), 1), "")
 	require.NoError(t, err)
 	require.Equal(t, []rollout.Message{request}, s.Messages.From(len(s.Seed)+1))
 }

@@ -61,15 +61,15 @@ func (s Segments) Segmentation() (Segmentation, bool) {
 	return cut, true
 }
 
-// NewSegments checks tokens and makes the manager. The literal Segments{Tokens: tokens} samples the same ids, but
-// refuses a policy without token ids only when a reply is cut.
-func NewSegments(tokens int) (Segments, error) {
-	s := Segments{AppendOnly: AppendOnly{Continuation: true}, Tokens: tokens}
+// CheckPolicy returns the error of [Segments.Validate], or an error if the policy does not work with token ids.
+func (s Segments) CheckPolicy(p policy.Policy) error {
 	if err := s.Validate(); err != nil {
-		return Segments{}, fmt.Errorf("context segments: %w", err)
+		return fmt.Errorf("context segments: %w", err)
 	}
-	return s, nil
+	return s.continuing().CheckPolicy(p)
 }
+
+func (s Segments) continuing() AppendOnly { return AppendOnly{Base: s.Base, Continuation: true} }
 
 // Validate returns an error if Tokens is less than 1, or a text is empty.
 func (s Segments) Validate() error {
@@ -84,15 +84,7 @@ func (s Segments) Validate() error {
 
 // Prepare continues an unfinished reply, whatever Continuation says.
 func (s Segments) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
-	continuing := s.AppendOnly
-	continuing.Continuation = true
-	// Without Continuation, the agent has accepted any policy. One without ids works until a reply is cut.
-	if !s.Continuation && continuing.unfinished(rs) != nil {
-		if err := continuing.CheckPolicy(a.Policy()); err != nil {
-			return policy.Prompt{}, err
-		}
-	}
-	return continuing.Prepare(rs, a, tools)
+	return s.continuing().Prepare(rs, a, tools)
 }
 
 // Defaults limits each request to Tokens, branches after every chunk and adds no

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	contexts "focus/context"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -25,7 +26,7 @@ func segmented(t testing.TB, n int) []rollout.State {
 		return piece, nil
 	}
 	a, err := agent.New(agent.Config{
-		Policy: scripted.NewWindow(say, 2*size*n+1000), Env: environment(t, envConfig{Words: true}), Context: segments(t, size), MaxSteps: n,
+		Policy: scripted.NewWindow(say, 2*size*n+1000), Env: environment(t, envConfig{Words: true}), Context: contexts.Segments{Tokens: size}, MaxSteps: n,
 	})
 	require.NoError(t, err)
 	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")

@@ -74,7 +74,7 @@ func TestOnlyARequestThatLacksTextIsMarked(t *testing.T) {
 
 func TestPicturesThatStayAreLeftOutFirst(t *testing.T) {
 	a := onePictureAtATime(t, contexts.SummarizeConfig{MaxReplyTokens: 100, KeepTurns: 2})
-	s, err := a.Compact(t.Context(), afterPictures(t, a))
+	s, err := a.Compact(t.Context(), afterPictures(t, a), "")
 	require.NoError(t, err)
 	assert.Equal(t, "a", pictureNames(s.Last().Context))
 }

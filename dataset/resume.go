@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strings"
 
-	"focus/internal/fault/notice"
 	"focus/internal/turn/picture"
 	"focus/rollout"
 )
@@ -91,7 +90,7 @@ func Resume(cfg Config) (*Writer, error) {
 func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, error) {
 	w := &Writer{
 		cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, receipts: map[string]receipt{},
-		pictures: cmp.Or(cfg.Pictures, picture.NewStore(cfg.Dir)), columns: picture.NewColumnStore(cfg.Dir), warnings: notice.To(cfg.Notice),
+		pictures: cmp.Or(cfg.Pictures, picture.NewStore(cfg.Dir)), columns: picture.NewColumnStore(cfg.Dir), warnings: cfg.Warnings.Or(cfg.Notice),
 		pairBytes: map[int]int64{}, inherited: map[int]bool{}, openFiles: map[string]bool{}, openTrees: map[string]bool{},
 		outcomes: map[rollout.TreeID]json.RawMessage{},
 	}

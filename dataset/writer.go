@@ -50,6 +50,8 @@ type Config struct {
 	FS FS
 	// Notice gets warnings about missing shards and about MaxBytes. Default: nobody does.
 	Notice io.Writer
+	// Warnings is the channel of a job, which then gets the warnings in place of Notice. It is nil outside a job.
+	Warnings *notice.Channel
 	// Pictures is set by a job whose rollouts keep their pictures in the run's folder, so that MaxBytes deletes
 	// none of these. Other callers leave it nil.
 	Pictures *picture.Store

@@ -1,6 +1,10 @@
 package taskfile
 
-import "io"
+import (
+	"io"
+
+	"focus/internal/fault/notice"
+)
 
 // Config says where the rows of a [Set] are and how they become tasks.
 type Config struct {
@@ -48,6 +52,8 @@ type Config struct {
 	// Terminal says that the tasks are played in a terminal. Paths can then be task folders of Harbor or
 	// Terminal-Bench, and the columns of SWE-bench are known.
 	Terminal bool
-	// Notice gets a line about each download. Nil means none.
+	// Notice gets a line about each download, and the warnings about it. Nil means none.
 	Notice io.Writer
+	// Warnings is the channel of a job, which then gets the warnings in place of Notice. It is nil outside a job.
+	Warnings *notice.Channel
 }

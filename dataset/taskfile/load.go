@@ -117,7 +117,7 @@ func (l *loader) find(ctx context.Context, path string) (files []*file, err erro
 			return files, err
 		}
 	}
-	query := locate.Query{Subset: c.Subset, Split: c.Split, Notice: c.Notice, Note: l.set.notes.about(path)}
+	query := locate.Query{Subset: c.Subset, Split: c.Split, Notice: c.Notice, Warnings: c.Warnings, Note: l.set.notes.about(path)}
 	names, family, err := query.Files(ctx, path)
 	if err != nil {
 		return nil, cmp.Or(needsTerminal(path), err)

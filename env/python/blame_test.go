@@ -175,7 +175,7 @@ func TestWhoChoseTheAddress(t *testing.T) {
 func TestErrorsOfAnEnvironment(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
-	require.Empty(t, h.Warnings())
+	require.Empty(t, newWarnings(h))
 	for _, method := range []string{"get_reward(self)", "step(self, reply) -> tuple[str, float, bool]"} {
 		w := open(t, h, EnvConfig{OnError: "zero", Path: file(t, "env.py", "class E:\n    def reset(self, goal): pass\n    def "+method+": raise ConnectionError\n")})
 		_, err := playOne(t, w, rollout.Text{Content: "4"})
@@ -186,13 +186,13 @@ func TestErrorsOfAnEnvironment(t *testing.T) {
 		_, err := playOne(t, w, calls("work", `{"do":"`+word+`"}`))
 		assert.Equal(t, word == "outage", err != nil, "%s: %v", word, err)
 	}
-	assert.Regexp(t, `^.* outages.add.*words.py:14: ValueError: no such city"$`, strings.Join(h.Warnings(), "\n"))
+	assert.Regexp(t, `^.* outages.add.*words.py:14: ValueError: no such city"$`, strings.Join(newWarnings(h), "\n"))
 }
 
 func TestEachTypeOfErrorIsAWarning(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
-	require.Empty(t, h.Warnings())
+	require.Empty(t, newWarnings(h))
 	w := open(t, h, EnvConfig{OnError: "zero", Path: file(t, "env.py", `class E:
     tools = ["work"]
     def reset(self, goal): pass
@@ -206,16 +206,16 @@ func TestEachTypeOfErrorIsAWarning(t *testing.T) {
 		_, err := playOne(t, w, calls("work", `{"do":"`+word+`"}`))
 		require.NoError(t, err)
 	}
-	assert.Regexp(t, both, strings.Join(h.Warnings(), "\n"))
+	assert.Regexp(t, both, strings.Join(newWarnings(h), "\n"))
 	r.Score(t.Context(), samples(words...))
-	assert.Regexp(t, both, strings.Join(h.Warnings(), "\n"))
+	assert.Regexp(t, both, strings.Join(newWarnings(h), "\n"))
 
 	start, err := w.Reset(t.Context(), boxTask(0))
 	require.NoError(t, err)
 	score, err := w.Abilities().Score(t.Context(), start.Session)
 	require.NoError(t, err)
 	assert.Equal(t, new(0.0), score)
-	assert.Regexp(t, `^.*on_error: zero.*env.py:4: KeyError\nTraceback`, strings.Join(h.Warnings(), "\n"))
+	assert.Regexp(t, `^.*on_error: zero.*env.py:4: KeyError\nTraceback`, strings.Join(newWarnings(h), "\n"))
 }
 
 func TestTimeLimitCannotBeCaught(t *testing.T) {

@@ -101,7 +101,7 @@ class Shell:
 def make(folder):
     return Shell(folder)
 `)})
-	h.Warnings()
+	newWarnings(h)
 	require.NoError(t, begin(t, w, boxTask(0)).Close())
 	bad := boxTask(1)
 	bad.Row = json.RawMessage(`{"goal": 0}`)
@@ -112,5 +112,5 @@ def make(folder):
 	left, err := os.ReadDir(folder)
 	require.NoError(t, err)
 	require.Empty(t, left)
-	require.Empty(t, h.Warnings())
+	require.Empty(t, newWarnings(h))
 }

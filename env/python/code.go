@@ -203,30 +203,9 @@ func (k *code) warnOfConverted(ctx context.Context, converted map[string]string)
 	}
 }
 
-// passOn gives a new warning to Notice, or holds it for [Host.Warnings].
-func (h *Host) passOn(w notice.Warning) {
-	h.telling.Lock()
-	defer h.telling.Unlock()
-	if h.holding {
-		h.held = append(h.held, w.Text)
-		return
-	}
-	notice.To(h.Notice).Add(w)
-}
-
 // say prints a line for the user at the start of the job, about how the Python code is run.
 func (k *code) say(format string, args ...any) {
 	if k.host.job.Notice != nil {
 		_, _ = fmt.Fprintf(k.host.job.Notice, "%s %s: %s\n", k.part, k.path, fmt.Sprintf(format, args...))
 	}
-}
-
-// Warnings returns the new warnings about the user's code. Until Warnings is first called, they go to Notice instead.
-func (h *Host) Warnings() []string {
-	h.telling.Lock()
-	defer h.telling.Unlock()
-	held := h.held
-	h.holding = true
-	h.held = nil
-	return held
 }

@@ -94,7 +94,7 @@ func TestSIGTERMIsNoSignOfALeak(t *testing.T) {
 	t.Parallel()
 	for signal, warnings := range map[string]int{"SIGTERM": 0, "SIGKILL": 1} {
 		h := newHost(t, 1, time.Minute)
-		h.Warnings() // from now on, the host holds them
+		newWarnings(h)
 		code := "import signal, time\n" + strings.Replace(leaky, "os._exit(9)", "os.kill(os.getpid(), signal."+signal+"); time.sleep(60)", 1)
 		w := open(t, h, EnvConfig{Path: file(t, "env.py", code)})
 		var err error
@@ -102,6 +102,6 @@ func TestSIGTERMIsNoSignOfALeak(t *testing.T) {
 			_, _, err = w.Step(t.Context(), begin(t, w, boxTask(0)), calls("look", `{"how":"death","word":"one"}`))
 		}
 		require.True(t, isLost(err), "%s: %v", signal, err)
-		require.Len(t, h.Warnings(), warnings, signal)
+		require.Len(t, newWarnings(h), warnings, signal)
 	}
 }

@@ -42,7 +42,7 @@ class Asking(Silent):
 func TestGetRewardBesideStep(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
-	require.Empty(t, h.Warnings())
+	require.Empty(t, newWarnings(h))
 	for _, c := range []struct {
 		name, class, convention string
 		want                    float64
@@ -62,7 +62,7 @@ func TestGetRewardBesideStep(t *testing.T) {
 		require.NoError(t, err, c.name)
 		got, _ := rollout.State{Settled: tr}.Reward()
 		assert.Equal(t, c.want, got, c.name)
-		warnings := strings.Join(h.Warnings(), "\n")
+		warnings := strings.Join(newWarnings(h), "\n")
 		assert.Contains(t, warnings, c.warning, c.name)
 		assert.Equal(t, c.warning == "", warnings == "", "%s: %s", c.name, warnings)
 	}

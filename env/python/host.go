@@ -35,6 +35,9 @@ type Host struct {
 	// Notice gets the warnings, and a line about each file whose import takes long. Nil means nobody.
 	// Set it before the first use of the host.
 	Notice io.Writer
+	// Warnings is the channel of a job, which then gets the warnings in place of Notice. It is nil outside a job.
+	// Set it before the first use of the host.
+	Warnings *notice.Channel
 	// Decode returns the text of token ids with special tokens, which some trainers pass to rewards.
 	// With nil they get the text of the messages. Set it before the first score.
 	Decode func([]rollout.TokenID) (text string, ends []int)
@@ -62,10 +65,6 @@ type Host struct {
 	Modules map[string]string
 
 	warnings notice.Channel
-	// telling protects the warnings that [Host.Warnings] will return.
-	telling sync.Mutex
-	holding bool
-	held    []string
 
 	// cfg is asked with its defaults.
 	cfg, asked Config
@@ -144,7 +143,7 @@ func New(c Config) *Host {
 		deadly: map[string]int{}, files: map[string]string{}, asked: asked,
 	}
 	h.job = h
-	h.warnings.Listen(h.passOn)
+	h.warnings.Listen(func(w notice.Warning) { h.Warnings.Or(h.Notice).Add(w) })
 	return h
 }
 

@@ -70,6 +70,7 @@ func (h *Host) methodApart(ctx context.Context, c MethodConfig) (*Method, json.R
 	own := New(c.Apart)
 	own.Modules = h.job.Modules
 	own.Notice = h.Notice
+	own.Warnings = h.Warnings
 	own.Environ = h.Environ
 	own.Outages = h.Outages
 	own.owner = h.owner

@@ -94,7 +94,7 @@ func parseArgs(ctx context.Context, args []string, stdout, stderr io.Writer) (c 
 	c.Overflow = Overflow(*overflow)
 	var tok *tokenizer.Tokenizer
 	if *model != "" {
-		folder, err := hub.Tokenizer(ctx, *model, stderr)
+		folder, err := hub.Tokenizer(ctx, *model, stderr, nil)
 		if err != nil {
 			return c, addr, fmt.Errorf("fake server: tokenizer: %w", err)
 		}

@@ -30,7 +30,7 @@
 //  8. A cgroup limits memory and processes where the job can have one, and otherwise the init process measures them.
 //     The disk is measured after each command and a few times a second.
 //  9. If this machine runs out of memory, disk or processes while a process of a sandbox lives, the sandbox ends, and
-//     its calls return a [blame.Shortage] in place of a result. [Host.Warnings] says where that cannot be seen.
+//     its calls return a [blame.Shortage] in place of a result. [Host.Problems] says where that cannot be seen.
 //
 // A command, a fork, and a command there:
 //

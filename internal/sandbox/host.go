@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/internal/client/downloads"
+	"focus/internal/fault/notice"
 	"focus/internal/host/ctxsync"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/harbor"
@@ -55,9 +56,11 @@ type Config struct {
 	// Job is what the host shares with the others of its job, such as the paths that no sandbox may read. It is nil
 	// outside a job.
 	Job *Job `json:"-"`
-	// Notice gets a line that names the isolation, the [Host.Warnings], and a line for each image that is fetched or
+	// Notice gets a line that names the isolation, the [Host.Problems], and a line for each image that is fetched or
 	// built. It can be nil.
 	Notice io.Writer
+	// Warnings is the channel of a job, which then gets the warnings in place of Notice. It is nil outside a job.
+	Warnings *notice.Channel `json:"-"`
 }
 
 const defaultCache = 50 << 30

@@ -11,7 +11,7 @@ import (
 // fitToPlace follows the choices that the supervisor has made for this machine, and tells the user the unusual ones.
 func (h *Host) fitToPlace() error {
 	if h.supervisor.Unmapped != nil {
-		notice.To(h.Notice).WarnEach(notice.SandboxHost, fmt.Sprintf("sandboxes have only the user root, so su and chown fail there: %v", h.supervisor.Unmapped))
+		h.Warnings.Or(h.Notice).WarnEach(notice.SandboxHost, fmt.Sprintf("sandboxes have only the user root, so su and chown fail there: %v", h.supervisor.Unmapped))
 	}
 	if h.Notice != nil && h.supervisor.Scratch.Kind != supervisor.InFolder {
 		_, _ = fmt.Fprintf(h.Notice, "the files of sandboxes are %s\n", h.Files())

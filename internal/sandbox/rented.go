@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -56,7 +57,8 @@ type connection interface {
 func (h *Host) startHarbor(ctx context.Context) (err error) {
 	h.isolation = Rented
 	h.removeStaleJobs(os.RemoveAll)
-	place := harbor.Place{Records: filepath.Join(h.Dir, "harbor"), Scratch: h.jobDir, Notice: h.Notice}
+	// A sandbox that is left costs money, so it is named also if nobody has asked for warnings.
+	place := harbor.Place{Records: filepath.Join(h.Dir, "harbor"), Scratch: h.jobDir, Warnings: h.Warnings.Or(cmp.Or[io.Writer](h.Notice, os.Stderr))}
 	h.provider, err = harbor.Open(ctx, *h.Harbor, place, h.Replace)
 	if err != nil {
 		// A colon right after the key would make the job report it as env.sandbox.harbor.
@@ -77,7 +79,7 @@ func (h *Host) CheckNetwork(networks ...Network) error {
 	if !isOpen || h.Downloads == DownloadsTests || h.Downloads == DownloadsAll {
 		return nil
 	}
-	warnings := notice.To(h.Notice)
+	warnings := h.Warnings.Or(h.Notice)
 	warnings.WarnEach(notice.SandboxOnline, "a terminal task would have all of the network in sandbox.harbor, so the model could fetch a published solution. "+
 		"Write `sandbox.downloads: tests` to leave the network to the tests, or `sandbox.downloads: all`")
 	if warnings.StopsAt(notice.SandboxOnline) {

@@ -44,7 +44,7 @@ func (h *Host) startWatch() {
 			initproc.ReserveThreads(min(runtime.GOMAXPROCS(0)+16, int(limit/16)))
 		}
 	}
-	notice.To(h.Notice).WarnEach(notice.SandboxHost, h.Warnings()...)
+	h.Warnings.Or(h.Notice).WarnEach(notice.SandboxHost, h.Problems()...)
 }
 
 func (h *Host) scratchPath() string {
@@ -54,9 +54,9 @@ func (h *Host) scratchPath() string {
 	return h.supervisor.ScratchPath()
 }
 
-// Warnings says which shortages of the host cannot be seen, and which limits of a sandbox the host can never give.
-// [New] has given them to [Config].Notice.
-func (h *Host) Warnings() []string {
+// Problems says which shortages of the host cannot be seen, and which limits of a sandbox the host can never give.
+// [New] has given them as warnings.
+func (h *Host) Problems() []string {
 	if h.isolation == Rented {
 		return h.rentedWarnings()
 	}

@@ -13,7 +13,7 @@ func TestFewerSandboxesFitLessMemory(t *testing.T) {
 }
 
 func TestTheHostOfACommandCannotBeWatched(t *testing.T) {
-	warnings := (&Host{isolation: Container}).Warnings()
+	warnings := (&Host{isolation: Container}).Problems()
 	assert.Len(t, warnings, 1)
 	assert.Contains(t, warnings[0], "cannot tell")
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"focus/internal/fault/notice"
 	"focus/policy/internal/dialect"
 	"focus/policy/render"
 	"focus/rollout"
@@ -35,6 +36,8 @@ type Config struct {
 	Folder string `yaml:"-"`
 	// Notice gets a line about each long download, and each warning that comes after the start. Default: nobody does.
 	Notice io.Writer `yaml:"-"`
+	// Warnings is the channel of a job, which then gets the warnings in place of Notice. It is nil outside a job.
+	Warnings *notice.Channel `yaml:"-"`
 	// Transport carries the requests, for example to servers in the same process. Default: the network.
 	Transport http.RoundTripper `yaml:"-"`
 	// Render says how messages become token ids: template, tokens, history.

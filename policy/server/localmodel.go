@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -49,20 +48,20 @@ func (m *localModel) chat() *render.Chat { return *m.chatField }
 
 // load reads the tokenizer, the chat template and config.json. If the model has no folder yet, load finds or
 // downloads one, and writes a line about each long download to progress.
-func (m *localModel) load(ctx context.Context, options render.Options, progress io.Writer) (err error) {
+func (m *localModel) load(ctx context.Context, cfg Config) (err error) {
 	if m.tokenizer == dialect.Embedded {
 		m.vocabulary = readVocabularySize(tinylm.Bundled())
 		m.experts = expertShape(tinylm.Bundled())
-		*m.chatField, err = render.LoadFS(tinylm.Bundled(), options)
+		*m.chatField, err = render.LoadFS(tinylm.Bundled(), cfg.Render)
 		return err
 	}
 	if m.folder == "" {
-		m.folder, err = hub.Tokenizer(ctx, m.tokenizer, progress)
+		m.folder, err = hub.Tokenizer(ctx, m.tokenizer, cfg.Notice, cfg.Warnings)
 		if err != nil {
 			return fmt.Errorf("tokenizer: %w", err)
 		}
 	}
-	*m.chatField, err = render.Load(m.folder, options)
+	*m.chatField, err = render.Load(m.folder, cfg.Render)
 	if err != nil {
 		return fmt.Errorf("tokenizer: %w", err)
 	}
@@ -114,7 +113,7 @@ func (m *localModel) locateModel(ctx context.Context, name string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	folder, _ := hub.Tokenizer(ctx, name, nil) // the name may be a folder on another machine, and then there is no result
+	folder, _ := hub.Tokenizer(ctx, name, nil, nil) // the name may be a folder on another machine, and then there is no result
 	return folder
 }
 

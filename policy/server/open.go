@@ -33,7 +33,7 @@ func (p *Policy) loadModel(ctx context.Context, cfg Config) (err error) {
 			return err
 		}
 	}
-	return p.model.load(ctx, cfg.Render, cfg.Notice)
+	return p.model.load(ctx, cfg)
 }
 
 // allowPictures lets the prompts of a vision-language model have images. It sends nothing.
@@ -76,7 +76,7 @@ func New(cfg Config, chat *render.Chat) (*Policy, error) {
 
 // makeParts makes the parts of a policy. Each part gets only parts that were made before it.
 func (p *Policy) makeParts(cfg Config, maxOpen int) {
-	warnings := notice.To(cfg.Notice)
+	warnings := cfg.Warnings.Or(cfg.Notice)
 	p.stats = new(counters)
 	p.background = newBackground()
 	p.model = newLocalModel(&p.Chat, cfg.Tokenizer, cfg.Folder)

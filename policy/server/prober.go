@@ -81,7 +81,7 @@ func (pb *prober) servedTokenizer(ctx context.Context) (name, folder string, err
 			if name == dialect.Embedded {
 				return name, "", nil
 			}
-			folder, err := hub.Tokenizer(ctx, name, pb.cfg.Notice)
+			folder, err := hub.Tokenizer(ctx, name, pb.cfg.Notice, pb.cfg.Warnings)
 			if err == nil {
 				_, err = os.Stat(filepath.Join(folder, "tokenizer.json"))
 			}

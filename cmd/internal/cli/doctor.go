@@ -88,7 +88,7 @@ a sandbox; 4 only code rewards have one; 2 neither has one.`,
 					return refused(err)
 				}
 			}
-			folder, err := hub.Tokenizer(c.Context(), args[0], c.ErrOrStderr())
+			folder, err := hub.Tokenizer(c.Context(), args[0], c.ErrOrStderr(), nil)
 			if err != nil {
 				return refused(err)
 			}

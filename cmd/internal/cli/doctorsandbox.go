@@ -70,7 +70,7 @@ func (r *sandboxReport) try(host *sandbox.Host, err error) sandbox.Isolation {
 	r.Files = host.Files()
 	problems, cures := host.Shortcomings()
 	r.Problems = append(r.Problems, problems...)
-	r.Problems = append(r.Problems, host.Warnings()...)
+	r.Problems = append(r.Problems, host.Problems()...)
 	r.Cures = append(r.Cures, cures...)
 	isolation := host.Isolation()
 	if err := host.Close(); err != nil {

@@ -30,7 +30,8 @@ func serverFlags(c *cobra.Command, s *server.Config) {
 func doctorServer(c *cobra.Command, s server.Config) error {
 	warnings := new(notice.Channel)
 	ShowWarnings(c.ErrOrStderr(), warnings)
-	s.Notice = warnings.Beside(c.ErrOrStderr())
+	s.Notice = c.ErrOrStderr()
+	s.Warnings = warnings
 	r, err := doctor.ExamineServer(c.Context(), s)
 	if err != nil {
 		return refused(err)

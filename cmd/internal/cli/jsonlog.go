@@ -44,10 +44,7 @@ func InFormat(w io.Writer, format job.LogFormat, secrets *secret.Set) io.Writer 
 // Write logs the text as one message, so that a traceback stays together.
 func (l *jsonLog) Write(text []byte) (int, error) {
 	message := strings.Trim(string(text), "\r\n")
-	// A part of a job that has only a writer marks its warnings in the text; see [notice.To].
-	if warning, ok := notice.TextOfLine(message); ok {
-		l.log(slog.LevelWarn, warning)
-	} else if message != "" {
+	if message != "" {
 		l.log(slog.LevelInfo, message)
 	}
 	return len(text), nil

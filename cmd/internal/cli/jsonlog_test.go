@@ -88,13 +88,11 @@ func TestALogHidesSecretsAndKeepsAMessageTogether(t *testing.T) {
 	warnings := new(notice.Channel)
 	ShowWarnings(w, warnings)
 	warnings.Warn(notice.NoLocks, "first\nsecond "+key)
-	notice.To(w).Warn(notice.NoLocks, "from a writer")
 	_, err := fmt.Fprintln(w, "\nstopping \x1b[2J\u202e")
 	require.NoError(t, err)
 	assert.NotContains(t, written.String(), "\u202e")
 	assert.Equal(t, []logLine{
 		{Level: "WARN", Msg: "first\nsecond " + secret.Mask, Code: notice.NoLocks.Name},
-		{Level: "WARN", Msg: "from a writer"},
 		{Level: "INFO", Msg: "stopping \x1b[2J\u202e"},
 	}, logLines(t, written.String()))
 }

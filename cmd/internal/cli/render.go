@@ -90,7 +90,7 @@ func renderFiles(c *cobra.Command, model, messages, tools string, o render.Optio
 			return none, err
 		}
 	}
-	folder, err := hub.Tokenizer(c.Context(), model, c.ErrOrStderr())
+	folder, err := hub.Tokenizer(c.Context(), model, c.ErrOrStderr(), nil)
 	if err != nil {
 		return none, err
 	}

@@ -41,7 +41,7 @@ func tokenizerOf(c *cobra.Command, run *dataset.Run, model string) (*tokenizer.T
 
 // namedTokenizer loads the tokenizer of the flag --tokenizer. It may download it.
 func namedTokenizer(c *cobra.Command, model string) (*tokenizer.Tokenizer, error) {
-	folder, err := hub.Tokenizer(c.Context(), model, c.ErrOrStderr())
+	folder, err := hub.Tokenizer(c.Context(), model, c.ErrOrStderr(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("--tokenizer: %w", err)
 	}

@@ -48,7 +48,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 			folder := model
 			if model != "" {
 				var err error
-				if folder, err = hub.Checkpoint(ctx, model, c.ErrOrStderr(), kinds.RunsLocally(model)); err != nil {
+				if folder, err = hub.Checkpoint(ctx, model, c.ErrOrStderr(), nil, kinds.RunsLocally(model)); err != nil {
 					return refused(fmt.Errorf("--model: %w", err))
 				}
 			}

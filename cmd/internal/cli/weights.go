@@ -92,7 +92,7 @@ func loadWeights(ctx context.Context, p policy.Policy, w rundir.Weights, report 
 // sendWeights does not probe the policy, because a server that stayed paused would not answer.
 func sendWeights(ctx context.Context, c *cobra.Command, r *job.Registry, plan *job.Plan, w rundir.Weights) error {
 	ShowWarnings(c.ErrOrStderr(), plan.Warnings)
-	p, err := r.Policies.Build(job.Deps{Context: ctx, Notice: plan.Warnings.Beside(c.ErrOrStderr())}, plan.Config.Policy)
+	p, err := r.Policies.Build(job.Deps{Context: ctx, Notice: c.ErrOrStderr(), Warnings: plan.Warnings}, plan.Config.Policy)
 	if err != nil {
 		return refused(err)
 	}

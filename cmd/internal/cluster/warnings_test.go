@@ -31,7 +31,7 @@ func withWarningEnv() *job.Registry {
 	r := registry(answer)
 	config.Register(&r.Envs, "odd", "", func(d job.Deps, c calculator.Config) (env.Env, error) {
 		e, err := calculator.New(c)
-		return warningEnv{e, notice.To(d.Notice)}, err
+		return warningEnv{e, d.Warnings}, err
 	})
 	return r
 }

@@ -106,7 +106,7 @@ func (e *engine) follow(ctx context.Context, at *expansionRun) (first rollout.St
 	if at.playsOnce() && !copiesSession {
 		steps = log.RecordSteps(givenBranch)
 	}
-	first, end, err := at.followWith(ctx, log)
+	first, end, err := at.can.Follow(ctx, agent.Expansion{Task: at.task, Branch: log.Branch(), Log: log, Replies: at.replies})
 	// After a standstill, an observation that differs says nothing about the solved conversation.
 	err = cmp.Or(at.stoodStill(), err)
 	if err != nil {
@@ -124,20 +124,6 @@ func (e *engine) follow(ctx context.Context, at *expansionRun) (first rollout.St
 		steps.Finish()
 	}
 	return first, nil
-}
-
-// loggingFollower is a player that replays a solved conversation with a log that it gets as an argument. The released
-// [Abilities].Follow has no such parameter.
-type loggingFollower interface {
-	FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers, notes agent.Replies) (start, end rollout.State, err error)
-}
-
-// followWith lets the player play the solved conversation of the task.
-func (at *expansionRun) followWith(ctx context.Context, log *replies.Answers) (first, end rollout.State, err error) {
-	if p, ok := at.Player.(loggingFollower); ok {
-		return p.FollowWithLog(ctx, at.task, log, at.replies)
-	}
-	return at.can.Follow(ctx, at.task, log.Branch())
 }
 
 // checkSuccess scores a conversation that was played to its end, and returns an error unless it has succeeded.

@@ -412,7 +412,7 @@ func TestOnlyASuccessIsGivenAsAPrefix(t *testing.T) {
 		return func(j *job) {
 			j.task.Solved = &rollout.Solved{}
 			j.source.SolvedAbove = 0.5
-			j.script.can.Follow = func(context.Context, rollout.Task, string) (_, _ rollout.State, _ error) {
+			j.script.can.Follow = func(context.Context, agent.Expansion) (_, _ rollout.State, _ error) {
 				if len(errs) > 0 {
 					err := errs[0]
 					errs = errs[1:]

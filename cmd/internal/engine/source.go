@@ -84,9 +84,9 @@ type Abilities struct {
 	// Start begins a rollout without asking for a reply, and Next returns the next prompt of a state.
 	Start func(ctx context.Context, task rollout.Task, branch string) (rollout.State, error)
 	Next  func(rollout.State) (policy.Prompt, error)
-	// Follow replays a solved conversation, as [agent.Agent.Follow] does. A player that has it must start its rollouts
-	// from [agent.Expansion].Start.
-	Follow func(ctx context.Context, task rollout.Task, branch string) (start, end rollout.State, err error)
+	// Follow replays a solved conversation, as [agent.Agent.Follow] does. Its expansion has only Task, Branch, Log and
+	// Replies. A player that has it must start its rollouts from [agent.Expansion].Start.
+	Follow func(ctx context.Context, e agent.Expansion) (start, end rollout.State, err error)
 }
 
 // Bound returns the turns and tokens to reserve for an expansion. Folds, prompts, tool

@@ -20,7 +20,7 @@ func (l *Live) openForRows(ctx context.Context, s *Source, rows TaskSet, first r
 	if err := l.checker.checkStrategy(s); err != nil {
 		return err
 	}
-	err := l.openPlayer(ctx, s, Deps{Seed: l.Plan.Config.Seed, Run: l.Plan.RunID(), Python: l.python, Sandboxes: &l.sandboxes, Context: ctx, Notice: l.Plan.Warnings.Beside(nil)})
+	err := l.openPlayer(ctx, s, Deps{Seed: l.Plan.Config.Seed, Run: l.Plan.RunID(), Python: l.python, Sandboxes: &l.sandboxes, Context: ctx, Warnings: l.Plan.Warnings})
 	if err != nil {
 		s.Player = nil // the next rows try again
 	}

@@ -72,7 +72,8 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.gateway = gatewayOnDemand{closers: &l.closers}
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.needsSplit = l.python.NeedsSplit
-	l.python.Notice = p.notices()
+	l.python.Notice = p.progress()
+	l.python.Warnings = p.Warnings
 	l.python.SetNoText = true
 	l.python.Staged = true
 	l.python.Modules = method.ModuleTexts()
@@ -86,7 +87,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 		l.python.Trainer = []byte(p.Trainer)
 		l.python.Version = func() rollout.PolicyVersion { return l.Model.Policy.Version() }
 	}
-	l.methods = &method.Job{Python: l.python, Seed: p.Config.Seed, Notice: p.notices(), Reuses: p.reused != nil, ReusesDecisions: p.reusesDecisions()}
+	l.methods = &method.Job{Python: l.python, Seed: p.Config.Seed, Notice: p.progress(), Warnings: p.Warnings, Reuses: p.reused != nil, ReusesDecisions: p.reusesDecisions()}
 	l.closers.add(l.methods.Close)
 	p.Mode.prepare(l)
 	l.sandboxes.Hide(p.file, p.Config.Output.Dir)
@@ -94,7 +95,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.python.LeftToWorkers = l.sandboxes.LeftToWorkers
 	return l, Deps{
 		Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Interpreter: p.Config.Python, Sandbox: p.Config.Sandbox,
-		Sandboxes: &l.sandboxes, Context: ctx, Notice: p.notices(), Model: &l.Model.Files, live: l,
+		Sandboxes: &l.sandboxes, Context: ctx, Notice: p.progress(), Warnings: p.Warnings, Model: &l.Model.Files, live: l,
 	}
 }
 

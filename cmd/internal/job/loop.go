@@ -6,7 +6,6 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/engine"
 	"focus/env"
-	"focus/internal/resume/replies"
 	"focus/rollout"
 )
 
@@ -24,7 +23,7 @@ func newLoop(c agent.Config) (loop, error) {
 func (p loop) Abilities() engine.Abilities {
 	return engine.Abilities{
 		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.MaxSteps(),
-		Parser: p.Dialect(), Tools: p.usualTools, Start: p.Start, Next: p.Next, Follow: p.Follow,
+		Parser: p.Dialect(), Tools: p.usualTools, Start: p.Start, Next: p.Next, Follow: p.follow,
 	}
 }
 
@@ -33,8 +32,7 @@ func (p loop) usualTools(task rollout.Task) []rollout.ToolSchema {
 	return p.Tools(rollout.State{Task: task})
 }
 
-// FollowWithLog replays the solved conversation of a task as [agent.Agent.Follow] does, and uses the run's log of
-// replies for that.
-func (p loop) FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers, notes agent.Replies) (start, end rollout.State, err error) {
-	return p.WithLog(log).WithReplies(notes).Follow(ctx, task, log.Branch())
+// follow replays the solved conversation of a task with the run's log of replies.
+func (p loop) follow(ctx context.Context, e agent.Expansion) (start, end rollout.State, err error) {
+	return p.WithLog(e.Log).WithReplies(e.Replies).Follow(ctx, e.Task, e.Branch)
 }

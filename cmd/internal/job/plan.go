@@ -211,9 +211,8 @@ func (p *Plan) checkSections() error {
 	return config.Join(errs...)
 }
 
-// notices returns the writer for [Deps].Notice. A kind prints lines about its progress to that writer, and finds the
-// job's channel for warnings through it.
-func (p *Plan) notices() io.Writer { return p.Warnings.Beside(p.Notice) }
+// progress returns Notice, and never nil.
+func (p *Plan) progress() io.Writer { return cmp.Or(p.Notice, io.Discard) }
 
 // singleReply reports whether each rollout of a source is one reply.
 func (p *Plan) singleReply() bool { return !p.Config.hasEnv() && !p.hasProgram() }

@@ -43,7 +43,7 @@ func (st *runStore) choosePredecessors(out string, sources Sources) {
 	}
 	if errors.Is(obstacle, rundir.ErrBusy) {
 		// Several scripts may run at once on purpose, so this is no warning.
-		_, _ = fmt.Fprintf(st.plan.notices(), "%s is still running, so %s takes no replies from it\n", last, out)
+		_, _ = fmt.Fprintf(st.plan.progress(), "%s is still running, so %s takes no replies from it\n", last, out)
 		return
 	}
 	text := fmt.Sprintf("%s is unfinished. This call starts the new run %s, in which tools and rewards run again. ", last, out)

@@ -13,6 +13,7 @@ import (
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 	"focus/parser"
 	"focus/policy"
@@ -45,10 +46,11 @@ type Deps struct {
 	// Sandboxes is what all hosts of sandboxes share. It is nil while the job file is checked.
 	Sandboxes *sandbox.Job
 	// Context ends if the job is stopped before it starts. Notice gets lines about work that
-	// takes long until then, such as a download, and [notice.To] returns the job's channel for
-	// warnings from it. Both are nil while the job file is checked.
-	Context context.Context
-	Notice  io.Writer
+	// takes long until then, such as a download, and Warnings is the job's channel. All three are
+	// nil while the job file is checked.
+	Context  context.Context
+	Notice   io.Writer
+	Warnings *notice.Channel
 	// Model is for a policy that reads a folder, so that workers can get it.
 	Model *Model
 	// Agent has the opened policy, environment and limits of a source. It and Player are set only for a player.

@@ -20,7 +20,7 @@ func ReusedTokenizer(d Deps, asked error) (folder string, err error) {
 	}
 	old := l.Plan.reused.run.Policy
 	for _, name := range []string{old.Weights.Root, old.Model} {
-		if folder, missing := hub.Tokenizer(d.Context, name, d.Notice); missing == nil {
+		if folder, missing := hub.Tokenizer(d.Context, name, d.Notice, d.Warnings); missing == nil {
 			return folder, nil
 		}
 	}

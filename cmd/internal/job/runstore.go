@@ -91,7 +91,7 @@ func (st *runStore) openFiles(dir string, md dataset.Metadata) (*rundir.Files, e
 	return rundir.Open(dataset.Config{
 		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: st.files(),
 		Compression: o.Compression, LargeColumns: o.LargeColumns, ForgetTrees: st.plan.Driven(),
-		Pictures: st.pictures, Notice: st.plan.Warnings.Beside(nil),
+		Pictures: st.pictures, Warnings: st.plan.Warnings,
 	}, o.SizeLimit())
 }
 

@@ -34,7 +34,7 @@ func TestAWarningOfClosingIsStored(t *testing.T) {
 	r := registry(guess)
 	config.Register(&r.Envs, "calculator", "", func(d Deps, c calculator.Config) (env.Env, error) {
 		e, err := calculator.New(c)
-		return leaving{e, notice.To(d.Notice)}, err
+		return leaving{e, d.Warnings}, err
 	})
 	left := notice.Warning{Code: notice.SandboxLeft, Text: "box 7 is left"}
 	for _, action := range []notice.Action{notice.Show, notice.Error} {

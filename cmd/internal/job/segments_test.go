@@ -19,7 +19,7 @@ func TestRewardGetsSegmentsWithoutReasoning(t *testing.T) {
 	r := withReward(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 		return reply("<think>5?</think>4"), nil
 	}, asked.length)
-	config.Register(&r.Managers, "chunks", "", func(Deps, none) (contexts.Manager, error) { return contexts.NewSegments(64) })
+	config.Register(&r.Managers, "chunks", "", func(Deps, none) (contexts.Manager, error) { return contexts.Segments{Tokens: 64}, nil })
 	_, _, err := run(t, opened(t, r, questions(t, "tested")+"context: chunks\n"))
 	require.NoError(t, err)
 	got := asked.groups[0][0]
@@ -41,7 +41,7 @@ func TestRewardGetsACutReplyAsWithoutSegments(t *testing.T) {
 				}
 				return slices.Concat(ids[begun:], reply(" and so on")), nil
 			}, asked.length)
-			config.Register(&r.Managers, "chunks", "", func(Deps, none) (contexts.Manager, error) { return contexts.NewSegments(8) })
+			config.Register(&r.Managers, "chunks", "", func(Deps, none) (contexts.Manager, error) { return contexts.Segments{Tokens: 8}, nil })
 			_, _, err := run(t, opened(t, r, questions(t, "tested")+fmt.Sprintf(keys, len(ids))))
 			require.NoError(t, err)
 			require.True(t, asked.groups[0][0].Truncated)

@@ -139,7 +139,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 	}
 	set, err := taskfile.Open(ctx, taskfile.Config{
 		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
-		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.notices(),
+		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.progress(), Warnings: p.Warnings,
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.Terminal, Code: kinds.Code,
 		DownloadPictures: t.DownloadPictures, PictureFolder: cmp.Or(t.PictureFolder, p.PictureFolder),
 		PromptOptional: kinds.WritesPrompt,

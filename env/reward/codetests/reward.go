@@ -106,7 +106,7 @@ func newReward(ctx context.Context, c Config, py python.Config, boxes Sandbox, n
 		openBox:  boxOpener(host, found),
 		slots:    semaphore.NewWeighted(int64(workers)),
 		lane:     throttle.Lane{Most: workers, Sandboxed: true},
-		warnings: notice.To(boxes.Notice),
+		warnings: boxes.Warnings.Or(boxes.Notice),
 	}
 	if err := s.selfTest(ctx); err != nil {
 		return reward.Reward{}, errors.Join(cmp.Or(ctx.Err(), err), host.Close())

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/fault/notice"
 	"focus/internal/text/lazyregexp"
 )
 
@@ -30,7 +31,7 @@ var datasetAddress = lazyregexp.New(`^hf://datasets/([^/@]+/[^/@]+(?:@refs/(?:co
 
 // OpenDataset lists the files of hf://datasets/OWNER/NAME[@REVISION][/PATH]. It asks the hub
 // only if the cache does not have the list.
-func OpenDataset(ctx context.Context, address string, notice io.Writer) (*Dataset, error) {
+func OpenDataset(ctx context.Context, address string, progress io.Writer, warnings *notice.Channel) (*Dataset, error) {
 	d, ok := &Dataset{}, false
 	if m := datasetAddress.FindStringSubmatch(address); m != nil {
 		d.name, ok = parseName(strings.ReplaceAll(m[1], "%2F", "/"))
@@ -41,7 +42,7 @@ func OpenDataset(ctx context.Context, address string, notice io.Writer) (*Datase
 		return nil, fmt.Errorf("%s is not the address of a dataset: write hf://datasets/OWNER/NAME", address)
 	}
 	var err error
-	d.client, err = fromEnvironment(notice)
+	d.client, err = fromEnvironment(progress, warnings)
 	if err != nil {
 		return nil, err
 	}

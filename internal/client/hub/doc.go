@@ -15,7 +15,7 @@
 //
 // An example:
 //
-//	folder, err := hub.Tokenizer(ctx, "Qwen/Qwen3-0.6B", os.Stderr)
+//	folder, err := hub.Tokenizer(ctx, "Qwen/Qwen3-0.6B", os.Stderr, nil)
 //	if err != nil {
 //		return err
 //	}

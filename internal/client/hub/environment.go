@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"focus/internal/client/service"
+	"focus/internal/fault/notice"
 	"focus/internal/text/lazyregexp"
 )
 
@@ -29,6 +30,7 @@ type client struct {
 	token, tokenFrom string
 	offline          bool
 	notice           io.Writer
+	warnings         *notice.Channel
 	http             *http.Client
 	// pause is the wait before a second try. A request ends when no byte arrives for the time
 	// of stall.
@@ -36,13 +38,13 @@ type client struct {
 }
 
 // fromEnvironment reads the variables that Python's huggingface_hub reads.
-func fromEnvironment(notice io.Writer) (*client, error) {
+func fromEnvironment(progress io.Writer, warnings *notice.Channel) (*client, error) {
 	c := &client{
 		endpoint: strings.TrimRight(cmp.Or(os.Getenv("HF_ENDPOINT"), publicHub), "/"),
 		offline:  isTrue(cmp.Or(os.Getenv("HF_HUB_OFFLINE"), os.Getenv("TRANSFORMERS_OFFLINE"))),
-		notice:   notice, pause: time.Second, stall: time.Minute,
+		notice:   progress, warnings: warnings.Or(progress), pause: time.Second, stall: time.Minute,
 	}
-	if notice == nil {
+	if progress == nil {
 		c.notice = io.Discard
 	}
 	u, err := url.Parse(c.endpoint)

@@ -61,7 +61,7 @@ func TestMissingFolderIsCalledThat(t *testing.T) {
 	t.Setenv("HF_ENDPOINT", forbidden.URL)
 	for _, offline := range []string{"0", "1"} {
 		t.Setenv("HF_HUB_OFFLINE", offline)
-		_, err := Checkpoint(t.Context(), "runs/step9", nil, anyModel)
+		_, err := Checkpoint(t.Context(), "runs/step9", nil, nil, anyModel)
 		require.Regexp(t, "^there is no folder runs/step9, and ", err)
 	}
 }

@@ -52,7 +52,7 @@ func TestErrors(t *testing.T) {
 			if c.prepare != nil {
 				c.prepare(t, h)
 			}
-			_, err := Tokenizer(t.Context(), c.model, nil)
+			_, err := Tokenizer(t.Context(), c.model, nil, nil)
 			require.Error(t, err)
 			want := strings.NewReplacer("HOST", h.Listener.Addr().String(), "HOME", home).Replace(c.want)
 			assert.Contains(t, err.Error(), want)

@@ -11,20 +11,21 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/fault/notice"
 	"focus/internal/fault/suggest"
 	"focus/internal/text/lazyregexp"
 )
 
 // Tokenizer returns the folder with the tokenizer, the chat template and the configuration
-// of a model. The model is a folder or a name. notice gets a line about each long download;
-// nil means none.
-func Tokenizer(ctx context.Context, model string, notice io.Writer) (string, error) {
-	return folder(ctx, model, notice, nil)
+// of a model. The model is a folder or a name. progress gets a line about each long download, and
+// the warnings if their channel is nil. It can be nil too.
+func Tokenizer(ctx context.Context, model string, progress io.Writer, warnings *notice.Channel) (string, error) {
+	return folder(ctx, model, progress, warnings, nil)
 }
 
 // Checkpoint is [Tokenizer] for a folder that also has the weights.
-func Checkpoint(ctx context.Context, model string, notice io.Writer, accept Accept) (string, error) {
-	return folder(ctx, model, notice, accept)
+func Checkpoint(ctx context.Context, model string, progress io.Writer, warnings *notice.Channel, accept Accept) (string, error) {
+	return folder(ctx, model, progress, warnings, accept)
 }
 
 // Accept can refuse a model by its configuration, before any weights are downloaded.
@@ -55,7 +56,7 @@ func cachedRevisions(model string) (folders []string) {
 	if !isName {
 		return nil
 	}
-	c, err := fromEnvironment(nil)
+	c, err := fromEnvironment(nil, nil)
 	if err != nil {
 		return nil
 	}
@@ -67,7 +68,7 @@ func cachedRevisions(model string) (folders []string) {
 	return folders
 }
 
-func folder(ctx context.Context, model string, notice io.Writer, accept Accept) (string, error) {
+func folder(ctx context.Context, model string, progress io.Writer, warnings *notice.Channel, accept Accept) (string, error) {
 	path, err := expandHome(model)
 	if err != nil {
 		return "", err
@@ -85,7 +86,7 @@ func folder(ctx context.Context, model string, notice io.Writer, accept Accept) 
 	if !ok {
 		return "", fmt.Errorf("there is no folder %s: name a folder, or a model such as Qwen/Qwen3-0.6B%s", model, similar(path))
 	}
-	c, err := fromEnvironment(notice)
+	c, err := fromEnvironment(progress, warnings)
 	if err != nil {
 		return "", err
 	}

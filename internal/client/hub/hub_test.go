@@ -24,7 +24,7 @@ func read(t *testing.T, path ...string) string {
 
 // patient returns a client that tries again at once.
 func patient(t *testing.T) *client {
-	c, err := fromEnvironment(nil)
+	c, err := fromEnvironment(nil, nil)
 	require.NoError(t, err)
 	c.pause = 0
 	t.Cleanup(c.http.CloseIdleConnections)
@@ -39,7 +39,7 @@ func TestModelIsDownloadedOnce(t *testing.T) {
 	h := newHub(t)
 	t.Setenv("HF_TOKEN", testToken)
 	var notice bytes.Buffer
-	dir, err := Tokenizer(t.Context(), "org/model", &notice)
+	dir, err := Tokenizer(t.Context(), "org/model", &notice, nil)
 	require.NoError(t, err)
 	for _, f := range []string{"config.json", "generation_config.json", "tokenizer_config.json", "tokenizer.json", "additional_chat_templates/tool_use.jinja"} {
 		assert.Equal(t, h.files[f], read(t, dir, f), f)
@@ -53,14 +53,14 @@ func TestModelIsDownloadedOnce(t *testing.T) {
 	assert.Equal(t, filepath.Join(root, "snapshots", testCommit), dir)
 	assert.Equal(t, testCommit, read(t, root, "refs", "main"))
 
-	weights, err := Checkpoint(t.Context(), "org/model", nil, anyModel)
+	weights, err := Checkpoint(t.Context(), "org/model", nil, nil, anyModel)
 	require.NoError(t, err)
 	assert.Equal(t, dir, weights)
 	assert.Equal(t, h.files["model.safetensors"], read(t, dir, "model.safetensors"))
 
 	h.Close() // From here on, a request would fail.
 	for _, text := range []string{"org/model", "org/model@main", "org/model@" + testCommit, dir} {
-		again, err := Checkpoint(t.Context(), text, nil, anyModel)
+		again, err := Checkpoint(t.Context(), text, nil, nil, anyModel)
 		require.NoError(t, err, text)
 		assert.Equal(t, dir, again, text)
 	}
@@ -68,7 +68,7 @@ func TestModelIsDownloadedOnce(t *testing.T) {
 
 func TestRevision(t *testing.T) {
 	newHub(t)
-	dir, err := Tokenizer(t.Context(), "org/model@refs/pr/1", nil)
+	dir, err := Tokenizer(t.Context(), "org/model@refs/pr/1", nil, nil)
 	require.NoError(t, err)
 	assert.Equal(t, testCommit, read(t, dir, "..", "..", "refs", "refs", "pr", "1"))
 }
@@ -150,7 +150,7 @@ func TestWrongContentIsNeverUsed(t *testing.T) {
 			}
 			return f == file
 		}
-		_, err := Tokenizer(t.Context(), "org/model", nil)
+		_, err := Tokenizer(t.Context(), "org/model", nil, nil)
 		require.ErrorContains(t, err, file+": the downloaded file has the hash ")
 		assert.NoFileExists(t, filepath.Join(os.Getenv("HF_HOME"), "hub", "models--org--model", "snapshots", testCommit, file))
 	}
@@ -161,7 +161,7 @@ func TestManyAskAtOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {
-			dir, err := Tokenizer(t.Context(), "org/model", nil)
+			dir, err := Tokenizer(t.Context(), "org/model", nil, nil)
 			if assert.NoError(t, err) {
 				assert.Equal(t, h.files["tokenizer.json"], read(t, dir, "tokenizer.json"))
 			}
@@ -176,26 +176,26 @@ func TestManyAskAtOnce(t *testing.T) {
 // TestCacheOfPython has a cache with a part of the model's files, as Python leaves it.
 func TestCacheOfPython(t *testing.T) {
 	h := newHub(t)
-	dir, err := Tokenizer(t.Context(), "org/model", nil)
+	dir, err := Tokenizer(t.Context(), "org/model", nil, nil)
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "..", "..", ".focus")))
 	require.NoError(t, os.Remove(filepath.Join(dir, "generation_config.json")))
 
 	t.Setenv("HF_HUB_OFFLINE", "1")
 	var notice bytes.Buffer
-	again, err := Tokenizer(t.Context(), "org/model", &notice)
+	again, err := Tokenizer(t.Context(), "org/model", &notice, nil)
 	require.NoError(t, err)
 	assert.Equal(t, dir, again)
 	assert.Contains(t, notice.String(), "org/model: using the files in the cache as they are")
 
 	t.Setenv("HF_HUB_OFFLINE", "")
-	_, err = Tokenizer(t.Context(), "org/model", nil)
+	_, err = Tokenizer(t.Context(), "org/model", nil, nil)
 	require.NoError(t, err)
 	assert.Equal(t, h.files["generation_config.json"], read(t, dir, "generation_config.json"))
 
 	// Now the cache knows which files the model has.
 	require.NoError(t, os.Remove(filepath.Join(dir, "generation_config.json")))
 	t.Setenv("HF_HUB_OFFLINE", "1")
-	_, err = Tokenizer(t.Context(), "org/model", nil)
+	_, err = Tokenizer(t.Context(), "org/model", nil, nil)
 	require.ErrorContains(t, err, "generation_config.json: the cache ")
 }

@@ -25,7 +25,7 @@ func shardedHub(t *testing.T, second string) *fakeHub {
 
 func TestWeightsInSeveralFiles(t *testing.T) {
 	h := shardedHub(t, "2.safetensors")
-	dir, err := Checkpoint(t.Context(), "org/model", nil, anyModel)
+	dir, err := Checkpoint(t.Context(), "org/model", nil, nil, anyModel)
 	require.NoError(t, err)
 	for _, name := range []string{"model.safetensors.index.json", "1.safetensors", "2.safetensors"} {
 		assert.Equal(t, h.files[name], read(t, dir, name))
@@ -33,17 +33,17 @@ func TestWeightsInSeveralFiles(t *testing.T) {
 	assert.NoFileExists(t, filepath.Join(dir, "consolidated.safetensors"))
 
 	t.Setenv("HF_HUB_OFFLINE", "1")
-	_, err = Checkpoint(t.Context(), "org/model", nil, anyModel)
+	_, err = Checkpoint(t.Context(), "org/model", nil, nil, anyModel)
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(filepath.Join(dir, "2.safetensors")))
-	_, err = Checkpoint(t.Context(), "org/model", nil, anyModel)
+	_, err = Checkpoint(t.Context(), "org/model", nil, nil, anyModel)
 	require.ErrorContains(t, err, "2.safetensors")
 }
 
 func TestABadIndexIsRefusedBeforeTheWeights(t *testing.T) {
 	for second, want := range map[string]string{"3.safetensors": "does not have", "../2.safetensors": "not in this folder", `"`: "not valid JSON"} {
 		h := shardedHub(t, second)
-		_, err := Checkpoint(t.Context(), "org/model", nil, anyModel)
+		_, err := Checkpoint(t.Context(), "org/model", nil, nil, anyModel)
 		require.ErrorContains(t, err, want)
 		assert.NotContains(t, h.downloads(), "1.safetensors")
 	}
@@ -52,7 +52,7 @@ func TestABadIndexIsRefusedBeforeTheWeights(t *testing.T) {
 func TestARefusedModelIsNotDownloaded(t *testing.T) {
 	h := newHub(t)
 	tooLarge := errors.New("too large")
-	_, err := Checkpoint(t.Context(), "org/model", nil, func(folder fs.FS) error {
+	_, err := Checkpoint(t.Context(), "org/model", nil, nil, func(folder fs.FS) error {
 		_, err := fs.Stat(folder, "config.json")
 		require.NoError(t, err)
 		return tooLarge

@@ -1,7 +1,7 @@
 // Package embedded looks through the wrappers that users write around the parts of a job.
 //
 // A struct that embeds an interface has only the methods of that interface, so a type assertion misses what else the
-// value inside can do. A released interface cannot get a method such as Unwrap, and so this package uses reflection.
+// value inside can do. Such a wrapper need not declare a method such as Unwrap, and so this package uses reflection.
 package embedded
 
 import "reflect"

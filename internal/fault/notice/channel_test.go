@@ -64,16 +64,15 @@ func TestOneCodeDoesNotFillTheScreen(t *testing.T) {
 	assert.Equal(t, []string{"task 49", "there are more warnings of the kind task-skipped, which are not shown", "cut"}, c.Texts()[49:])
 }
 
-func TestAWriterCarriesTheChannel(t *testing.T) {
+func TestOnlyWithoutAChannelAWriterGetsTheWarnings(t *testing.T) {
 	var out strings.Builder
+	var none *notice.Channel
 	c := new(notice.Channel)
-	w := c.Beside(&out)
-	notice.To(w).Warn(notice.ReplyCut, "to the job")
-	_, err := fmt.Fprintln(w, "downloading")
-	require.NoError(t, err)
-	notice.To(&out).Warn(notice.ReplyCut, "to a user's writer")
+	c.Or(&out).Warn(notice.ReplyCut, "to the job")
+	none.Or(&out).Warn(notice.ReplyCut, "to a user's writer")
+	none.Or(nil).Warn(notice.ReplyCut, "to nobody")
 	assert.Equal(t, []string{"to the job"}, c.Texts())
-	assert.Equal(t, "downloading\nwarning: to a user's writer\n", out.String())
+	assert.Equal(t, "warning: to a user's writer\n", out.String())
 }
 
 func TestEachCodeHasACauseAndACure(t *testing.T) {

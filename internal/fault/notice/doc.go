@@ -5,8 +5,8 @@
 //  2. A [Channel] passes a warning on once for each code and subject. So whoever warns keeps no flag of its own.
 //  3. The [Rules] of a job drop the warnings of a code, or make the first one an error. A code whose cause
 //     makes rows wrong is an error unless the rules name it: see [Entry.Stops].
-//  4. A channel is an argument or a field. A released struct has only the field `Notice io.Writer`, which
-//     carries it: see [Channel.Beside] and [To].
+//  4. A channel is an argument or a field. A public configuration has it as Warnings, beside the writer Notice
+//     for progress. Without a job that writer gets the warnings too: see [Channel.Or].
 //  5. A warning with counts that still grow says so, and its final text replaces it: see [Channel.SoFar] and
 //     [Channel.Finally].
 //

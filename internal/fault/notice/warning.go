@@ -37,13 +37,13 @@ func (w Warning) Headline() string {
 	return fmt.Sprintf("%s [%s]", first, w.Code)
 }
 
-// Repeats reports whether two warnings say the same. An equal text is enough, because the released lists of
+// Repeats reports whether two warnings say the same. An equal text is enough, because the lists of
 // texts, such as env.Abilities.Warnings, also have those that came with a code.
 func (w Warning) Repeats(other Warning) bool {
 	return w.Text == other.Text || w.Code == other.Code && w.Code != (Code{}) && w.Subject == other.Subject
 }
 
-// Texts returns the texts of warnings, for the fields that were released as lists of texts.
+// Texts returns the texts of warnings, for the fields that are lists of texts.
 func Texts(warnings []Warning) []string {
 	var texts []string
 	for _, w := range warnings {

@@ -64,7 +64,7 @@ func TestGuidedFoldsInGoldenTemplates(t *testing.T) {
 		if _, err := a.Next(s); err != nil {
 			continue // it cannot show tools
 		}
-		s, err = a.Compact(t.Context(), s)
+		s, err = a.Compact(t.Context(), s, "")
 		require.NoError(t, err, name)
 		asked, _ := pol.Decode(s.Last().Context.Slice())
 		if !assert.Equal(t, firstWords+" Kept", s.Messages.At(len(s.Seed)+1).Content, "%s: %q", name, asked[len(asked)-150:]) {

@@ -18,7 +18,7 @@ import (
 func TestDescriptionKnowsOwnKindsByTheirAbilities(t *testing.T) {
 	r := cmd.Builtin()
 	cmd.RegisterPlayer(r, "own", "", func(ownProgramConfig, agent.Config) (cmd.Player, error) { return nil, errors.New("it is not built") })
-	cmd.RegisterContext(r, "own", "", func(none) (contexts.Manager, error) { return contexts.NewSegments(4) })
+	cmd.RegisterContext(r, "own", "", func(none) (contexts.Manager, error) { return contexts.Segments{Tokens: 4}, nil })
 	cmd.RegisterMethod(r, "own", "", credit.Broadcast{Base: credit.BaseGRPO})
 
 	d, err := job.Describe(r, os.DevNull, []string{"credit=own", "mix=[{}, {player: own}, {context: own}]"})

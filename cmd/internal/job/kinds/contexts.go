@@ -163,8 +163,7 @@ type segmentsConfig struct {
 func (c segmentsConfig) Validate() error { return c.EndingAt(c.Stop...).Validate() }
 
 func (c segmentsConfig) manager() (contexts.Manager, error) {
-	m, err := contexts.NewSegments(c.Tokens)
-	return stepConfig{c.NoStep}.apply(m.EndingAt(c.Stop...), err)
+	return stepConfig{c.NoStep}.apply(c.EndingAt(c.Stop...), nil)
 }
 
 // keepRecentConfig is the configuration of keep_recent. It tells a written 0 from an absent key.

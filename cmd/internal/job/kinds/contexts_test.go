@@ -139,8 +139,7 @@ func TestEveryManagerIsKnownToTheScenarios(t *testing.T) {
 func TestMasksAndSegmentsByYAML(t *testing.T) {
 	masks, err := contexts.NewMaskObservations(contexts.MaskConfig{Keep: new(1), Trigger: contexts.PromptTokens{Max: 9}})
 	require.NoError(t, err)
-	segments, err := contexts.NewSegments(8)
-	require.NoError(t, err)
+	segments := contexts.Segments{Tokens: 8}
 	for text, want := range map[string]contexts.Manager{
 		"append_only":                 contexts.AppendOnly{},
 		"{kind: segments, tokens: 8}": segments,

@@ -19,7 +19,9 @@ import (
 )
 
 func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
-	c.Notice, c.Folder = d.Notice, d.Model.Known()
+	c.Notice = d.Notice
+	c.Warnings = d.Warnings
+	c.Folder = d.Model.Known()
 	p, err := server.Open(d.Context, c)
 	if err != nil {
 		c.Folder, err = job.ReusedTokenizer(d, err)
@@ -39,7 +41,7 @@ func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
 // policy.
 func openLocal(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) {
 	if c.Model != "" {
-		if c.Folder, err = hub.Checkpoint(d.Context, cmp.Or(d.Model.Known(), c.Model), d.Notice, RunsLocally(c.Model)); err != nil {
+		if c.Folder, err = hub.Checkpoint(d.Context, cmp.Or(d.Model.Known(), c.Model), d.Notice, d.Warnings, RunsLocally(c.Model)); err != nil {
 			return nil, fmt.Errorf("model: %w", err)
 		}
 	}

@@ -16,7 +16,6 @@ import (
 	"focus/env/reward/codetests"
 	"focus/env/reward/mathverify"
 	"focus/internal/config"
-	"focus/internal/fault/notice"
 	"focus/internal/turn/scoring"
 )
 
@@ -78,7 +77,7 @@ func readingOutput(kind job.Kind, r reward.Reward, d job.Deps) reward.Reward {
 	if kind.Answer == job.NoAnswerSearch {
 		return r
 	}
-	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind.Answer == job.AnswerIsCode, Warnings: notice.To(d.Notice)}
+	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind.Answer == job.AnswerIsCode, Warnings: d.Warnings}
 	r.Score = reader.Score
 	r.Input = program.ReplyOrOutput
 	r.ReadsReply = true

@@ -31,6 +31,7 @@ func terminalJob(d job.Deps) terminal.Job {
 func sandboxConfig(d job.Deps) terminal.Sandbox {
 	c := d.Sandbox.Config(d.Notice)
 	c.Job = d.Sandboxes
+	c.Warnings = d.Warnings
 	if c.Harbor != nil {
 		c.Harbor.Python = d.Interpreter.Interpreter
 	}

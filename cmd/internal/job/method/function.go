@@ -27,8 +27,9 @@ type Job struct {
 	Seed   int64
 	// Policy must be set before the checks at the start, which ask whether the policy can score tokens.
 	Policy policy.Policy
-	// Notice receives the messages and warnings for the user before the job starts.
-	Notice io.Writer
+	// Notice receives the messages for the user before the job starts, and the warnings if Warnings is nil.
+	Notice   io.Writer
+	Warnings *notice.Channel
 	// Reuses says that the job reuses another run, which may have all replies, so no model server has to be up.
 	Reuses bool
 	// ReusesDecisions says that the reused run may also have all results of the user's functions, so no service that
@@ -155,7 +156,7 @@ func (f *function) say(text string) {
 
 // warn warns the user about their Python file. Each text is shown once per job.
 func (f *function) warn(code notice.Code, text string) {
-	notice.To(f.job.Notice).WarnEach(code, fmt.Sprintf("%s %s: %s", f.section, f.path, text))
+	f.job.warnings().WarnEach(code, fmt.Sprintf("%s %s: %s", f.section, f.path, text))
 }
 
 // badValue is the error for a value that the user's code has returned or passed and that focus cannot use. It wraps no
@@ -182,3 +183,5 @@ func (f *function) warnOfChanges(changes []string) {
 		f.warn(notice.StateValues, text)
 	}
 }
+
+func (j *Job) warnings() *notice.Channel { return j.Warnings.Or(j.Notice) }

@@ -195,8 +195,7 @@ func TestAManagerAtItsLimits(t *testing.T) {
 
 func TestAManagerInAList(t *testing.T) {
 	b := newManagerBench(t, python.Config{})
-	cut, err := contexts.NewSegments(4)
-	require.NoError(t, err)
+	cut := contexts.Segments{Tokens: 4}
 	assert.Equal(t, unchangedRows, briefRows(reading{}.play(t, cut, b.load(t, "\ndef compact(c):\n    note(c.turn)"))))
 	assert.Equal(t, "0; 1; 2; 3", b.noted(t), "segments change nothing for a manager that does not read them")
 

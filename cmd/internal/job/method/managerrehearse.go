@@ -54,7 +54,7 @@ func (m *manager) Rehearse(ctx context.Context, rs rollout.State, a contexts.Age
 	case err == nil, refused, errors.Is(err, errRehearsed), errors.Is(err, contexts.ErrDeclined):
 		return nil
 	case isDryRunError, m.job.ReusesDecisions && blame.Of(err) == blame.Outage:
-		notice.To(m.job.Notice).WarnAbout(notice.RehearsalFailed, m.path, fmt.Sprintf(
+		m.job.warnings().WarnAbout(notice.RehearsalFailed, m.path, fmt.Sprintf(
 			"the context manager has failed on made-up turns, with %.300q. A rollout in which that happens gets no reward", err))
 		return nil
 	}

@@ -53,8 +53,7 @@ func TestNoPartOfAManagerIsIgnoredInSilence(t *testing.T) {
 
 func TestADeclarationDecidesWhetherAManagerActsInsideReplies(t *testing.T) {
 	b := newManagerBench(t, python.Config{})
-	cut, err := contexts.NewSegments(4)
-	require.NoError(t, err)
+	cut := contexts.Segments{Tokens: 4}
 	const (
 		hidden    = "note(len(getattr(c, 'OPEN_IDS'.lower())))"
 		mentioned = "\ndef compact(c): note(c.turn and os.open_text)"
@@ -73,6 +72,6 @@ func TestADeclarationDecidesWhetherAManagerActsInsideReplies(t *testing.T) {
 		assert.Equal(t, c.noted, b.noted(t), c.source)
 		b.hasWarned(t, c.warning, c.source)
 	}
-	_, err = b.tryLoad(t, mentioned+"\nreads_open_reply = 'no'", ManagerConfig{})
+	_, err := b.tryLoad(t, mentioned+"\nreads_open_reply = 'no'", ManagerConfig{})
 	assert.ErrorContains(t, err, "must be True or False")
 }

@@ -145,7 +145,6 @@ func (qs *questions) sample(ctx context.Context, th *thread, ahead int) sampled 
 	q := contexts.Question{
 		Messages: th.messages, MaxTokens: th.MaxTokens, Untrained: !th.Train, Stop: th.Stop,
 		Separate: th.apart, Tools: th.tools, Acts: th.acts(), Number: qs.taken + ahead + 1,
-		Order: contexts.InOrder, // each request has a record of its own, in which it is the only one
 	}
 	earlier := th.turns
 	if !th.apart && ahead == 0 {
@@ -158,7 +157,7 @@ func (qs *questions) sample(ctx context.Context, th *thread, ahead int) sampled 
 		q.Messages = append(slices.Clip(q.Messages), rollout.User(agent.DefaultFinalInstruction))
 	}
 	// A reply that was sampled ahead of its turn may be thrown away, so the request gets its own copy of the list of
-	// turns.
+	// turns. It is the only request in that record, so it is in order.
 	c := *qs.c
 	c.Asked = &contexts.Asked{Turns: slices.Clip(qs.Turns)}
 	if qs.affords == nil {

@@ -109,7 +109,7 @@ func (f *function) afterRehearsal(err error, input, cost string) error {
 	if _, isDryRunError := errors.AsType[dryRunError](err); !isDryRunError && (!f.job.ReusesDecisions || blame.Of(err) != blame.Outage) {
 		return fmt.Errorf("in the check at the start, with %s: %w", input, err)
 	}
-	notice.To(f.job.Notice).WarnAbout(notice.RehearsalFailed, f.section+" "+f.path, fmt.Sprintf("the %s has failed on %s, with %.300q. %s", f.section, input, err, cost))
+	f.job.warnings().WarnAbout(notice.RehearsalFailed, f.section+" "+f.path, fmt.Sprintf("the %s has failed on %s, with %.300q. %s", f.section, input, err, cost))
 	return nil
 }
 

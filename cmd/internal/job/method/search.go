@@ -112,7 +112,7 @@ func (s *Search) Open(v *search.View) search.Selector {
 // names what the user can write to raise the budget.
 func (f *function) warnOfDefaultBudget(declared search.Func, setting string) {
 	if limit := declared.Strategy().Budget; limit != declared.Budget {
-		notice.To(f.job.Notice).Warn(notice.SearchCut, fmt.Sprintf(
+		f.job.warnings().Warn(notice.SearchCut, fmt.Sprintf(
 			"search %s: the default budget of %d leaves has ended a search before it returned. Set %s", f.path, limit.Leaves, setting))
 	}
 }

@@ -37,8 +37,7 @@ func (o *onePath) Next() (search.Pick, bool) {
 
 // plannerAfter returns a planner whose last round has played one rollout in segments.
 func plannerAfter(t *testing.T, r reading, tokens int, managers ...contexts.Manager) playedPath {
-	cut, err := contexts.NewSegments(tokens)
-	require.NoError(t, err)
+	cut := contexts.Segments{Tokens: tokens}
 	played, err := r.newAgent(t, append(managers, cut)...).Play(t.Context(), agent.Expansion{Task: pagesTask, Branch: "0", Keep: true})
 	require.NoError(t, err)
 	var states []rollout.State

@@ -98,7 +98,7 @@ func (v *Value) call(ctx context.Context, in valueInput) (values []*float64, err
 }
 
 func (v *Value) warnOfSplit(nodes int, err error) {
-	notice.To(v.job.Notice).Warn(notice.ValueBatch, fmt.Sprintf("the value model has failed on a batch of %d nodes, and on none of them alone: lower value.batch. The first error: %v", nodes, err))
+	v.job.warnings().Warn(notice.ValueBatch, fmt.Sprintf("the value model has failed on a batch of %d nodes, and on none of them alone: lower value.batch. The first error: %v", nodes, err))
 }
 
 // Estimate returns the value of each state in path, or nil where the value model gives none. from is the state before
@@ -177,7 +177,7 @@ func (v *Value) Rehearse(ctx context.Context, prompt []rollout.Message) error {
 		var alone []*float64
 		alone, err = v.call(ctx, valueInput{nodes[1:], true})
 		if err == nil && alone[0] != nil && together[1] != nil && *alone[0] != *together[1] {
-			notice.To(v.job.Notice).WarnAbout(notice.ValueBatch, "differs", fmt.Sprintf(
+			v.job.warnings().WarnAbout(notice.ValueBatch, "differs", fmt.Sprintf(
 				"%s gives a node the value %v in a batch, and %v alone. Batches depend on timing, so the same job can give other training sequences next time. To avoid that, set value.batch to 1",
 				v.path, *together[1], *alone[0]))
 		}

@@ -16,15 +16,17 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 
 	"focus/internal/client/hub"
+	"focus/internal/fault/notice"
 )
 
 // Query says which part of a folder or of a data set on the hub is wanted.
 type Query struct {
 	// Subset and Split are empty for the default subset and for the split train.
 	Subset, Split string
-	// Notice gets lines about downloads, and Note is called with a warning for each guess.
-	Notice io.Writer
-	Note   func(string)
+	// Notice and Warnings are for [hub.OpenDataset], and Note is called with a warning for each guess.
+	Notice   io.Writer
+	Warnings *notice.Channel
+	Note     func(string)
 }
 
 // Files returns the files that a path stands for, in order, and the name of their data set.
@@ -85,7 +87,7 @@ func checkMatches(pattern string, files []string) error {
 // onHub downloads the wanted files of a data set on the Hugging Face hub, unless they are in the cache, and returns
 // their paths.
 func (q Query) onHub(ctx context.Context, address string) ([]string, error) {
-	d, err := hub.OpenDataset(ctx, address, q.Notice)
+	d, err := hub.OpenDataset(ctx, address, q.Notice, q.Warnings)
 	if err != nil {
 		return nil, err
 	}

@@ -43,8 +43,8 @@ type Place struct {
 	Records string
 	// Scratch is a folder of this job.
 	Scratch string
-	// Notice gets a line for each sandbox that may still run. Default: the standard error.
-	Notice io.Writer
+	// Warnings gets a warning for each sandbox that may still run. It can be nil.
+	Warnings *notice.Channel
 }
 
 // bridge is the Python process.
@@ -139,10 +139,8 @@ func (b *bridge) wait() {
 }
 
 func (b *bridge) warn(code notice.Code, notes ...string) {
-	// A sandbox that is left costs money, so it is named also if nobody has asked for warnings.
-	to := notice.To(cmp.Or[io.Writer](b.Notice, os.Stderr))
 	for _, note := range notes {
-		to.WarnEach(code, "sandbox.harbor: "+b.secrets.Scrub(note))
+		b.Warnings.WarnEach(code, "sandbox.harbor: "+b.secrets.Scrub(note))
 	}
 }
 

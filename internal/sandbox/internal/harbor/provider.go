@@ -146,7 +146,7 @@ func (p *Provider) startOnce(ctx context.Context, spec Spec) (*Sandbox, error) {
 		}
 		p.bridge.warn(notice.SandboxOnline, p.bridge.Type+" cannot close the network of a sandbox, so the code of replies can use it. "+
 			"Use another provider, or write `warnings: {sandbox-online: ignore}`")
-		if err := notice.To(p.bridge.Notice).Err(); err != nil {
+		if err := p.bridge.Warnings.Err(); err != nil {
 			return nil, blame.Mark(blame.Job, err)
 		}
 		p.alwaysOnline.Store(true)

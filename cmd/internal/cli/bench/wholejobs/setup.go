@@ -52,7 +52,7 @@ type model struct {
 
 func (r *runner) findModel(ctx context.Context) error {
 	r.report.Tokenizer = cmp.Or(r.Tokenizer, DefaultTokenizer)
-	dir, err := hub.Tokenizer(ctx, r.report.Tokenizer, r.Progress)
+	dir, err := hub.Tokenizer(ctx, r.report.Tokenizer, r.Progress, nil)
 	if err != nil && r.Tokenizer == "" {
 		r.report.Notes.Add("the tokenizer is the small embedded one; name a real one with --tokenizer (%v)", err)
 		r.report.Tokenizer = "embedded"
