@@ -58,27 +58,3 @@ func Unchecked(r Kinds, s Section) any {
 	_ = decodeStruct(s.path, without(s.node, "kind"), v) // it goes on after a wrong key
 	return v.Interface()
 }
-
-// ReadOldBooleans turns yes, no, on and off without quotes into booleans, as YAML 1.1 does, in the values below a key.
-func (d *Document) ReadOldBooleans(path string) {
-	if n := item(d.root, keysOf(path)...); n != nil {
-		readOldBooleans(n)
-	}
-}
-
-func readOldBooleans(n *yaml.Node) {
-	n = cmp.Or(n.Alias, n)
-	if n.Kind == yaml.ScalarNode && n.Style == 0 {
-		switch n.Value {
-		case "yes", "Yes", "YES", "on", "On", "ON":
-			n.Tag, n.Value = "!!bool", "true"
-		case "no", "No", "NO", "off", "Off", "OFF":
-			n.Tag, n.Value = "!!bool", "false"
-		}
-	}
-	for i, inner := range n.Content {
-		if n.Kind != yaml.MappingNode || i%2 == 1 {
-			readOldBooleans(inner)
-		}
-	}
-}

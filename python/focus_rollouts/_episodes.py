@@ -9,7 +9,7 @@ import struct
 import types
 import typing
 from collections.abc import Callable, Mapping
-from typing import Any, Literal, NoReturn
+from typing import Any, Literal
 
 from ._hints import UNIONS, UNREAD, hints_of, signature_of
 from .scoring import Episode, Rollout, Segment, TreeNode, Turn, _object_in, _text_of, _turn_of
@@ -30,7 +30,7 @@ def from_outline[Built: Episode](
 ) -> Built:
     """Builds the episodes of rewards, estimators, batches and runs. `messages_in` returns the messages.
 
-    prompt_tokens: returns the length of a segment's prompt. The workers of earlier releases do not pass it.
+    prompt_tokens: returns the length of a segment's prompt.
     """
     chat = [as_chat(message) for message in messages]
     episode = kind(
@@ -75,21 +75,6 @@ def from_sample(sample: Json, env: object) -> Episode:
         output=sent.get("output", ""),
         env=env,
     )
-
-
-def withhold_env(episode: Episode, error: Callable[[], Exception]) -> None:
-    """Makes each use of `episode.env` raise an error. Only the program of release 0.6.0 calls this function."""
-    from . import _absent_env
-
-    class Refusal(_absent_env.Absence):
-        why = "the environment, which this reward has not got"
-
-        def use(self) -> NoReturn:
-            raise error()
-
-        read = use
-
-    _absent_env.withhold_env(episode, Refusal())
 
 
 def floats(*texts: str) -> list[float]:

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from typing import IO, Any, Unpack
 
 from ._protocol._wire import JobError, NoScoreError
-from ._running import _caller, _interrupts, _program
+from ._running import _caller, _interrupts, _program, _version
 from ._running._bar import Bar
 from ._settings import _keys, _tasks
 from ._settings._keys import JobKeys
@@ -80,6 +80,7 @@ def play(
     command = [
         _program.find(program),
         "run",
+        _version.flag(),
         "--python",
         *(f"--{name}={value}" for name, value in flags.items()),
         "--",
@@ -91,6 +92,7 @@ def play(
         result = _follow(process)
         if result is None:
             status = process.wait()
+            _version.explain_refusal(command[0], status)
             stderr.seek(0)
             raise JobError(
                 f"{command[0]} ended with the status {status} before the job did. {stderr.read().decode(errors='replace')}".strip()

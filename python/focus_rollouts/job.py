@@ -23,7 +23,7 @@ import pyarrow as pa
 from ._protocol import _warnings, _wire
 from ._protocol._wire import JobError
 from ._rows._pictures import File, fetch_picture
-from ._running import _across, _caches, _caller, _interrupts, _program
+from ._running import _across, _caches, _caller, _interrupts, _program, _version
 from ._settings import _folders, _guesses, _tasks
 from ._settings._keys import JobKeys, Keys
 from .batch import Batch
@@ -193,7 +193,9 @@ class Job:
         job._object_thread = job._pausing_thread = None
         job._is_ready = True
         job._warned = []
-        job._objects_are_elsewhere = job.describe().get("objects", False)
+        described = job.describe()
+        _version.require(f"the job at {url}", described.get("release", "an older one"))
+        job._objects_are_elsewhere = described.get("objects", False)
         return job
 
     def __repr__(self) -> str:
@@ -428,9 +430,8 @@ class Job:
         began = time.monotonic()
         batch = Batch(self._played(route, body, timeout))
         batch._find_pictures(self._picture)
-        if "seconds/hand_over" in batch.metrics:  # the programs of earlier releases keep no account
-            on_the_way = time.monotonic() - began - batch.metrics["wait_s"]
-            batch.metrics["seconds/hand_over"] += max(0.0, on_the_way)
+        on_the_way = time.monotonic() - began - batch.metrics["wait_s"]
+        batch.metrics["seconds/hand_over"] += max(0.0, on_the_way)
         return batch
 
     def _picture(self, sha256: str) -> File:
@@ -476,10 +477,6 @@ class Job:
                 return _wire.request(self.url, self.key, route, body, timeout, _across.wait_of(self._object_thread))
             return _wire.request(self.url, self.key, route, body, timeout, wait)
         except JobError as error:
-            if route in _across.ROUTES and str(error).startswith("404 "):
-                raise JobError("across_updates: this build of focus is too old for it: upgrade it") from None
-            if isinstance(body, dict) and "call" in body and 'unknown field "call"' in str(error):  # an older build
-                return self._send(route, {name: body[name] for name in body.keys() - {"call"}}, timeout)
             error.args = (_tasks.by_position(str(error)),)
             raise
         except TimeoutError as error:

@@ -47,8 +47,6 @@ class Guest(Wire):
 
     It calls `interrupt` with each exception that is meant for the caller, such as KeyboardInterrupt. It calls `check`
     before it sends answers, and `check` may call `silence`.
-
-    focus_rollouts can be of another release than the worker, so each new ability is an attribute and not a parameter.
     """
 
     def __init__(
@@ -67,7 +65,6 @@ class Guest(Wire):
         self.values_at: Callable[[str], Mapping[str, object]] = lambda _: {}  # see own_values.restore
         self.arguments: own_values.Arguments | None = None
         self.knows_loop = True  # if focus_rollouts clears this, async code waits until `settle` names its event loop
-        self.gets_end = False  # focus_rollouts sets this if it calls `end` after each wait for the job
         self.unsent: list[str] = []
         self.unsent_since = 0.0
         self.held: list[Callable[[], None]] = []
@@ -249,7 +246,7 @@ class Guard:
             self.entered.close()
 
     def hears_of_pauses(self) -> bool:
-        return self.guest.gets_end and not self.around
+        return not self.around
 
     def has_held(self, call: Call, seconds: float) -> None:
         if call.frame.get("timed"):  # focus measures the other calls itself, because they run one at a time

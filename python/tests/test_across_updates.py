@@ -15,7 +15,6 @@ from typing import Any
 
 import waiting
 from focus_rollouts import AsyncJob, Batch, Job, JobError
-from focus_rollouts._protocol import _wire
 from focus_rollouts._running import _across, _caller
 
 CALLS = 40  # more than any default pool has threads
@@ -141,12 +140,6 @@ class AcrossUpdatesTest(unittest.TestCase):
 
         with self.assertRaisesRegex(JobError, "estimator keeps a state"):
             self.job(credit=advantages).play([row(0)], across_updates=True)
-
-    def test_an_older_build_is_named(self) -> None:
-        job = self.job()
-        older = unittest.mock.patch.object(_wire, "request", side_effect=JobError("404 page not found\n"))
-        with older, self.assertRaisesRegex(JobError, "too old"):
-            job.play([row(0)], across_updates=True)
 
     def test_the_limit_of_open_files_rises(self) -> None:
         _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)

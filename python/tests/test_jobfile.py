@@ -5,7 +5,6 @@ import pathlib
 import pickle
 import tempfile
 import unittest
-from unittest import mock
 
 from focus_rollouts import Job, JobError
 from focus_rollouts._running import _program
@@ -59,10 +58,10 @@ class JobFileTest(unittest.TestCase):
         self.assertFalse((self.dir / "ran").exists())
 
     def test_the_keys_of_the_policy_come_back_as_written(self):
-        policy = "policy={kind: server, date: 2026-01-02, chat_template_kwargs: {a: no, b: 'no', c: 9007199254740993}}"
+        policy = "policy={kind: server, date: 2026-01-02, chat_template_kwargs: {b: no, c: 9007199254740993}}"
         served = JobFile(os.devnull, [policy]).served(["127.0.0.1:1"], "model", None)["policy"]
         self.assertEqual(served["date"], "2026-01-02")
-        self.assertEqual(served["chat_template_kwargs"], {"a": False, "b": "no", "c": 9007199254740993})
+        self.assertEqual(served["chat_template_kwargs"], {"b": "no", "c": 9007199254740993})
 
     def test_a_setting_reaches_the_aliases_of_its_key(self):
         job = self.write("job.yaml", "mix: [{agent: &a {max_response_tokens: 50}}, {agent: *a}]")
@@ -81,12 +80,6 @@ class JobFileTest(unittest.TestCase):
         own = self.write("own", f'#!/bin/sh\necho "$@" >"$0.args"\nexec "{_program.find(None)}" "$@"\n')
         self.assertTrue(JobFile(os.devnull, ["env.args.password=hunter2"], own).has("env.args.password"))
         self.assertNotIn("hunter2", (self.dir / "own.args").read_text())
-
-    def test_the_usual_program_answers_for_an_older_build(self):
-        old = self.write("old", "#!/bin/sh\necho 'focus: unknown flag: --describe' >&2\nexit 2\n")
-        self.assertTrue(JobFile(os.devnull, ["search=puct"], old).tree)
-        with mock.patch("shutil.which", return_value=str(old)), self.assertRaisesRegex(JobError, "build it again"):
-            JobFile(os.devnull, [], old)
 
     def test_floats_stay_floats(self):
         file = JobFile(os.devnull, ["policy.chat_template_kwargs.all=[1.0, 1, 0.5, .inf, -.inf]"])

@@ -10,7 +10,6 @@ import unittest
 
 import focus_rollouts
 from focus_rollouts import JobError, NoTasksLeft, info, pictures
-from focus_rollouts._settings._keys import Tools
 from PIL import Image
 from runs import REPOSITORY
 from shown import pixels
@@ -58,9 +57,3 @@ class PickleTest(unittest.TestCase):
 
     def test_a_worker_reads_it_too(self) -> None:
         subprocess.run([sys.executable, "-c", IN_WORKER], input=PICKLE, cwd=REPOSITORY / "python", check=True)
-
-
-class ToolsTest(unittest.TestCase):
-    def test_pickle_finds_the_class_under_the_name_that_workers_know(self) -> None:
-        tools = Tools((len,))
-        self.assertEqual(pickle.loads(pickle.dumps(tools)), tools)

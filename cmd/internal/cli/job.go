@@ -39,7 +39,7 @@ import (
 const jobKeyVariable = "FOCUS_JOB_KEY"
 
 // jobStaysVariable is set by a parent that ends the job with DELETE /v1/job. A signal then ends only the
-// play. It is no flag, because the Python package also starts older builds.
+// play.
 const jobStaysVariable = "FOCUS_JOB_STAYS"
 
 // updateTimeout is how long a job that ends waits for an update of the weights.
@@ -136,6 +136,9 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 		if err := o.readStdin(c.InOrStdin()); err != nil {
 			return refused(fmt.Errorf("--stdin: %w", err))
 		}
+	}
+	if err := requirePackage(c); err != nil && o.caller != nil {
+		return errors.Join(err, o.caller.Close(), json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"error": err.Error()}))
 	}
 	o.monitoring.beginLog(c, r, file, o.set)
 	listener, err := net.Listen("tcp", o.addr)

@@ -133,6 +133,7 @@ After 3, 5 and 130 the files are valid. The last message says whether --resume c
 	root.Version = versionText()
 	root.SetVersionTemplate("focus {{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version") // cobra's own flag would take -v too
+	checkPackage(root)
 	root.SetHelpCommand(helpCommand())
 	return root
 }

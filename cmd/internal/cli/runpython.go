@@ -45,6 +45,9 @@ type pythonRun struct {
 }
 
 func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string) error {
+	if err := requirePackage(c); err != nil {
+		return err
+	}
 	signal.Ignore(syscall.SIGPIPE) // an interrupted parent reads no more
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	var watcher sync.WaitGroup

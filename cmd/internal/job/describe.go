@@ -62,9 +62,6 @@ func Describe(r *Registry, file string, set []string) (Description, error) {
 	if err != nil {
 		return Description{}, err
 	}
-	// The trainer plug-ins pass the section `policy` back to focus, and their released versions read
-	// `enable_thinking: no` as false. A chat template would take the text "no" for true.
-	doc.ReadOldBooleans("policy")
 	p := &Plan{registry: r}
 	_ = doc.Decode(&p.Config) // decoding goes on after a wrong key, which the start of the job reports
 	keys, err := p.writtenKeys(doc)

@@ -219,6 +219,8 @@ type Description struct {
 	Tasks        int                   `json:"tasks"`
 	MaxStaleness int                   `json:"max_staleness"`
 	Version      rollout.PolicyVersion `json:"version"`
+	// Release is the version of the program, which a client on another machine cannot know otherwise.
+	Release string `json:"release"`
 	// Search, Credit and Context are kinds. Rollouts is the size of a group, or 0 if it varies.
 	Search   string             `json:"search"`
 	Credit   string             `json:"credit"`
@@ -239,7 +241,7 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 	err = s.await(ctx, func() bool {
 		r, c := s.run, s.run.Plan.Config
 		d = Description{
-			Dir: r.Dir, Tasks: r.Schedule.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version,
+			Dir: r.Dir, Tasks: r.Schedule.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version, Release: job.Release,
 			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.ContextKinds(),
 			Rollouts: r.Algorithm.Strategy.Rollouts, Branches: r.Algorithm.Strategy.Inner(), Policy: r.Model.Can.Description, Objects: r.Plan.Caller != nil,
 			LogFormat: string(c.Run.LogFormat), SearchRemembers: r.Algorithm.SearchMemory().IsUsed(),

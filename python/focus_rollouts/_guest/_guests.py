@@ -78,9 +78,8 @@ class Connection:
         if self.closed:
             return
         try:
-            if hasattr(self.worker, "settle"):  # the worker of an older build has no other loop
-                self.worker.settle(loop)
             if self.worker:
+                self.worker.settle(loop)
                 self.worker.close_all()
         finally:
             self.release()

@@ -95,6 +95,7 @@ class JobReply(TypedDict):
     tasks: int
     max_staleness: int
     version: str
+    release: str
     search: str
     credit: str
     context: str

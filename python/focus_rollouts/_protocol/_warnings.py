@@ -53,7 +53,7 @@ def warn(
     log_format: the job's `run.log_format`. With json, the warning is a line of the log instead.
     """
     first, newline, rest = text.partition("\n")
-    headline = f"{first} [{code}]" if code else first  # the evaluations of an older build have no codes
+    headline = f"{first} [{code}]"
     if action == "error" and code in REFUSALS:
         raise JobError(headline + newline + rest)
     if action == "error":
@@ -83,9 +83,8 @@ def warn_of_new(job: _Job, code: str, texts: list[str], given: list[str]) -> Non
 
 def warn_of_evaluation(job: _Job, report: EvaluateReply) -> None:
     """Gives the warnings of an evaluation, at the line that has called `Job.evaluate`."""
-    codes = {notice["text"]: notice["code"] for notice in report.get("notices") or ()}
-    for text in report.get("warnings") or ():  # the evaluation is a run of its own, and has applied its rules
-        warn(codes.get(text, ""), text, stacklevel=4, log_format=log_format_of(job))
+    for notice in report.get("notices") or ():  # the evaluation is a run of its own, and has applied its rules
+        warn(notice["code"], notice["text"], stacklevel=4, log_format=log_format_of(job))
 
 
 def log_format_of(job: _Job) -> str:
@@ -103,7 +102,7 @@ def record(job: _Job, code: str, text: str) -> str:
     body: WarningRequest = {"code": code, "text": text}
     try:
         answer = request(job.url, job.key, "POST /v1/warnings", body)
-    except JobError:  # the job is gone, or it is an older build without this route or code
+    except JobError:  # the job is gone
         return "show"
     reply: WarningReply = json.loads(answer.to_pybytes())
     return reply["action"]

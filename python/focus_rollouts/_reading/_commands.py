@@ -10,7 +10,7 @@ import sys
 from collections.abc import Mapping
 
 from .._protocol._wire import JobError
-from .._running import _program
+from .._running import _program, _version
 
 _viewers: dict[pathlib.Path, tuple[subprocess.Popen[str], str]] = {}
 
@@ -19,7 +19,7 @@ def call(command: str, run: pathlib.Path, flags: Mapping[str, object]) -> subpro
     """Runs a command to its end. A flag that is None or False is left out."""
     given = [f"--{name}={value}" for name, value in flags.items() if value is not None and value is not False]
     done = subprocess.run(
-        [_program.find(None), command, *given, "--", str(run)],
+        [_program.find(None), command, _version.flag(), *given, "--", str(run)],
         env={"FOCUS_PYTHON": sys.executable, **os.environ},
         stdin=subprocess.DEVNULL,
         capture_output=True,
@@ -68,8 +68,9 @@ def _is_script_in_terminal() -> bool:
 
 
 def _start_viewer(run: pathlib.Path, port: int) -> tuple[subprocess.Popen[str], str]:
+    flags = [_version.flag(), f"--addr=127.0.0.1:{port}", f"--parent={os.getpid()}"]
     process = subprocess.Popen(
-        [_program.find(None), "view", f"--addr=127.0.0.1:{port}", f"--parent={os.getpid()}", "--", str(run)],
+        [_program.find(None), "view", *flags, "--", str(run)],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
@@ -88,4 +89,5 @@ def _start_viewer(run: pathlib.Path, port: int) -> tuple[subprocess.Popen[str], 
 
 
 def _failure(command: str, said: str, status: int) -> JobError:
+    _version.explain_refusal(_program.find(None), status)
     return JobError(said.strip().removeprefix("focus: ") or f"focus {command} ended with the status {status}")

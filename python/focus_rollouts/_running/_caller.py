@@ -24,7 +24,6 @@ from typing import Any, Protocol
 from .._guest._guests import HEADER_DIGITS, Connection
 from .._guest._shared_loop import SharedLoop, in_object, outside_of_loop
 from .._guest._signals import Handlers
-from .._protocol._wire import JobError
 from .._settings._keys import Keys
 from ._polling import PausedLoop, readable_among
 
@@ -92,11 +91,6 @@ class Link:
         if not fds:
             raise OSError("the job cannot reach your objects, because this process has too many open files")
         rank = int(header[:_RANK_DIGITS]) - 1
-        if self._lines and rank < 0:
-            os.close(fds[0])
-            raise JobError(
-                "this build of focus is too old for all_ranks: build it again with the version of this package"
-            )
         if self._lines and rank > 0:
             self._lines[rank - 1].pass_connection(header, fds[0])
         else:
@@ -106,13 +100,9 @@ class Link:
         return self.tables.values_at(origin)
 
     def _prepare(self, worker: Any) -> None:
-        if hasattr(worker, "settle"):  # `program=` can name an older build
-            worker.values_at = self._values_at
-            worker.knows_loop = self.uses_our_loop
-        if not hasattr(worker, "arguments") and self.arguments.has_stand_ins():
-            raise TypeError("this build of focus passes only JSON in `args`: upgrade it, or use functools.partial")
+        worker.values_at = self._values_at
+        worker.knows_loop = self.uses_our_loop
         worker.arguments = self.arguments
-        worker.gets_end = True
 
     @contextlib.contextmanager
     def blocking(self) -> Iterator[None]:
@@ -128,7 +118,7 @@ class Link:
         return [
             connection
             for connection in list(self.connections)
-            if getattr(connection.worker, "held", None) and not connection.dropped and connection not in self.shared
+            if connection.worker and connection.worker.held and not connection.dropped and connection not in self.shared
         ]
 
     def give_loops(self) -> None:
@@ -183,7 +173,7 @@ class Link:
 
     def oldest_call(self) -> str:
         """Returns a sentence about the call that has waited longest, or an empty text."""
-        workers = [one.worker for one in list(self.connections) if hasattr(one.worker, "open_calls")]
+        workers = [one.worker for one in list(self.connections) if one.worker]
         seconds, name = max((call for worker in workers for call in worker.open_calls()), default=(0, ""))
         return name and f"The oldest open call is {name}, which has waited for {max(seconds, 0):.0f} s"
 
@@ -290,8 +280,7 @@ class _Server:
     def _end(self) -> None:
         self._leave()
         for worker in self.workers():
-            if hasattr(worker, "end"):  # `program=` can name an older build
-                worker.end()
+            worker.end()
 
     def _interruptibly[T](self, work: Callable[[], T]) -> T:
         try:

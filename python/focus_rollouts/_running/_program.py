@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from .._protocol._wire import JobError, NoTasksLeft, request
-from . import _shield
+from . import _shield, _version
 from ._caller import Link
 
 if TYPE_CHECKING:
@@ -34,24 +34,17 @@ def find(program: str | os.PathLike[str] | None) -> str:
 
 
 def describe(program: str | os.PathLike[str] | None, file: str, settings: Sequence[str]) -> JobDescription:
-    """Returns what `focus job --describe` prints. For a build from before that flag, the usual program answers."""
-    own = find(program)
+    """Returns what `focus job --describe` prints."""
     flags: JobFlags = {"set": list(settings)}
-    unseen = json.dumps(flags).encode()
-    for name in (own, None, "focus"):
-        try:
-            command = [find(name), "job", "--describe", "--stdin", "--", file]
-        except JobError:
-            continue
-        done = subprocess.run(command, input=unseen, capture_output=True, check=False)
-        if done.returncode == 0:
-            description: JobDescription = json.loads(done.stdout)
-            return description
+    command = [find(program), "job", _version.flag(), "--describe", "--stdin", "--", file]
+    done = subprocess.run(command, input=json.dumps(flags).encode(), capture_output=True, check=False)
+    if done.returncode:
+        _version.explain_refusal(command[0], done.returncode)
         message = done.stderr.decode(errors="replace").strip().removeprefix("focus: ")
-        if "unknown flag: --describe" not in message:
-            why = message or f"{command[0]} ended with the status {done.returncode}"
-            raise JobError(f"read the job {file} with its settings: {why}")
-    raise JobError(f"the program {own} is too old for the plug-ins: build it again with the version of this package")
+        why = message or f"{command[0]} ended with the status {done.returncode}"
+        raise JobError(f"read the job {file} with its settings: {why}")
+    description: JobDescription = json.loads(done.stdout)
+    return description
 
 
 def refuse_in_worker() -> None:
@@ -96,7 +89,7 @@ def start(
         else [program, "job", f"--parent={os.getpid()}"]
     )
     process = subprocess.Popen(
-        [*command, *["--stdin"] * piped, *args],
+        [*command, _version.flag(), *["--stdin"] * piped, *args],
         stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         env={"FOCUS_PYTHON": sys.executable, **os.environ, **(variables or {}), "FOCUS_JOB_STAYS": "1"},
@@ -113,6 +106,7 @@ def start(
         pid = int(process.stdout.readline() or 0) if shielded else process.pid
         line = process.stdout.readline()
     if not line:
+        _version.explain_refusal(program, process.wait())
         raise JobError(
             f"{program} ended with the status {process.wait()} before it served the job; its message is on stderr"
         )
@@ -175,7 +169,6 @@ def end(
 
 
 def _stop(process: subprocess.Popen[bytes], pid: int, url: str, key: str) -> None:
-    # An older build has no such route, and ends with the signal.
     with contextlib.suppress(ProcessLookupError, JobError, TimeoutError):
         os.kill(pid, signal.SIGTERM)
         request(url, key, "DELETE /v1/job", timeout=5)

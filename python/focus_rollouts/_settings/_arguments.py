@@ -75,10 +75,6 @@ class Arguments(list[Given]):
     def _at(self, path: str, place: tuple[str, ...]) -> list[Given]:
         return [one for one in self if one.path == path and one.place == place]
 
-    def has_stand_ins(self) -> bool:
-        """Says whether an object cannot work with the JSON of its arguments."""
-        return any(_has_stand_in(one.sent) for one in self)
-
 
 class _Argument(Column):
     """Carries an argument as a value of a row is carried, except for NaN and paths."""

@@ -53,9 +53,6 @@ class Tools:
     make: Any = None
 
 
-Tools.__module__ = "focus_rollouts._keys"  # the worker of each release knows the class by this name
-
-
 class Keys:
     """A job as `file` and `settings`, which name each of the `objects` by its path."""
 

@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from .._protocol._wire import JobError
+from .._running import _version
 from ..row import Row
 from ..run import Run
 
@@ -46,6 +47,7 @@ class Player:
         command = [
             self.program,
             "run",
+            _version.flag(),
             self.job,
             "--quiet",
             "--resume",
@@ -59,6 +61,7 @@ class Player:
             command, env={"FOCUS_PYTHON": sys.executable, **os.environ}, capture_output=True, text=True, check=False
         )
         if done.returncode:
+            _version.explain_refusal(self.program, done.returncode)
             kind = JobError if (folder / "manifest.json").exists() else Refused
             raise kind(f"search {search} with credit {credit}: {done.stderr.strip()}")
         if reuse:

@@ -30,7 +30,7 @@ class OnlyFunctions:
 
 def parts_of_object(value: Any) -> tuple[Any, tuple[Any, ...]]:
     """Returns what makes the states of the environment, and its plain functions."""
-    is_tools = type(value).__module__ == "focus_rollouts._keys"
+    is_tools = type(value).__module__ == "focus_rollouts._settings._keys"
     make, functions = (value.make or OnlyFunctions, value.functions) if is_tools else (value, ())
     if not callable(make):
         raise Unsupported(

@@ -244,7 +244,7 @@ class TaskFactory:
     """Applies a method's time limit and random numbers to each task that the method starts, such as with asyncio.gather."""
 
     def __init__(self, before: object) -> None:
-        # The loop's earlier factory still makes all other tasks. Workers of other releases read this attribute too.
+        # The loop's earlier factory still makes all other tasks. That can be the factory of another job's worker.
         self.of_caller: Any = getattr(before, "of_caller", before)
 
     def __call__(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> Any:

@@ -82,16 +82,6 @@ class RemoteEnv:
     read = use  # `isinstance(episode.env, Game)` would be wrong without an error
 
 
-def withhold_env(episode: object, absence: ClosedEnv | RemoteEnv) -> None:
-    """Gives an episode a stand-in for its environment, which tells `absence` of each use."""
-    try:
-        stand_in = import_module(STAND_IN)
-    except ModuleNotFoundError:  # the objects of a caller use its own package, which can be release 0.6.0
-        sys.modules[READER].withhold_env(episode, absence.use)
-    else:
-        stand_in.withhold_env(episode, absence)
-
-
 class EpisodeReward:
     """A reward function whose first parameter gets an Episode, or the episodes of a group."""
 
@@ -143,7 +133,7 @@ class EpisodeReward:
         if not environments and sent.get("has_env"):
             absence = RemoteEnv(self.name) if sent.get("env_is_elsewhere") else closed
             for episode in episodes:
-                withhold_env(episode, absence)
+                import_module(STAND_IN).withhold_env(episode, absence)
         try:
             return await self.scores_of(call, episodes, samples)
         finally:

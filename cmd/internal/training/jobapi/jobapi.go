@@ -120,7 +120,6 @@ func (s Server) Handler() http.Handler {
 	})
 	m.HandleFunc("GET /v1/pictures/{sha256}", s.sendPicture)
 	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows, r.Call) })
-	// This is a route and not a field, so that no older program can take it for a call that holds up every pause.
 	route(m, "POST /v1/play/across-updates", func(ctx context.Context, r playRequest) (any, error) {
 		return job.PlayAcrossUpdates(ctx, r.Source, r.Rows, r.Call)
 	})
