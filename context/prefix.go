@@ -161,7 +161,7 @@ func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent
 	if !firesOnTokens(&rs, promptLength(&rs, p), m.tokenLimits(a).trigger, a) {
 		return false
 	}
-	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))
+	_, ok := summary.SelectCut(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))
 	return ok
 }
 

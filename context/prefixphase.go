@@ -138,7 +138,7 @@ func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixC
 // selectCut returns the first entry that stays, and false if there is nothing to summarise. Fewer tokens than
 // KeepRecentTokens stay if they would leave no room for the summary and a reply.
 func (m *PrefixSummary) selectCut(c *Compaction, view summary.View) (int, bool) {
-	cut, ok := summary.SelectCutWith(view, m.configFor(c.Agent).KeepRecentTokens, messageTokens(c.Agent))
+	cut, ok := summary.SelectCut(view, m.configFor(c.Agent).KeepRecentTokens, messageTokens(c.Agent))
 	if !ok && c.Forced {
 		return len(c.Messages) - c.SeedLen(), true // all of it is recent, but the user wants to see a summary
 	}

@@ -46,13 +46,8 @@ type returned struct {
 
 // Start calls the function in the worker that plays fewest rollouts. The function gets only the arguments that it names.
 // limit is the longest time for which the function may keep its worker busy.
-func (p *Program) Start(ctx context.Context, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
-	return p.StartAt(ctx, "", args, seed, limit)
-}
-
-// StartAt is [Program.Start] with the origin of the task. By the origin, a function in the user's own process gets the
-// row's original Python values in place of their JSON.
-func (p *Program) StartAt(ctx context.Context, origin string, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
+// By the origin of the task, a function in the user's own process gets the row's Python values in place of their JSON.
+func (p *Program) Start(ctx context.Context, origin string, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
 	h := p.code.host
 	one := &Playing{code: p.code, name: h.name("play"), result: h.expect(), returned: &returned{}}
 	err := one.send(ctx, frame{Op: "play", Fn: p.fn, Args: args, Origin: h.origin(origin), Seed: seed, Later: one.result.id}, limit, &struct{}{})

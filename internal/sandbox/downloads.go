@@ -126,7 +126,7 @@ func (b *Box) Link(ctx context.Context, s LinkSpec) (*Link, error) {
 // tellWait keeps the wait for a download out of the time of commands. It depends on the site, on what the cache
 // has, and on the load of the host, and the model chooses none of them.
 func (b *Box) tellWait(waits bool) {
-	// An error has ended the box, or says that the init process is of release 0.3.0.
+	// An error has ended the box.
 	_, _ = b.call(context.Background(), initproc.OpAwait, waits, nil, nil)
 }
 

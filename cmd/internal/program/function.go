@@ -30,7 +30,7 @@ func (p *Player) startFunction(ctx context.Context, t *execution) (process, erro
 	if err != nil {
 		return process{}, err
 	}
-	playing, err := p.function.StartAt(ctx, t.task.Origin, arguments, t.seed, t.limit)
+	playing, err := p.function.Start(ctx, t.task.Origin, arguments, t.seed, t.limit)
 	return process{
 		used: func() time.Duration { return playing.Used(ctx) },
 		wait: func() exit {

@@ -31,8 +31,7 @@ type figures struct {
 	ZeroSpread bool        `json:"zero_spread,omitempty"`
 	// HandOver is the seconds from the last reward of the group to its delivery.
 	HandOver float64 `json:"hand_over"`
-	// Failed is added by a trainer that could not train the group. It is no field of the request for the step, because
-	// earlier releases refuse unknown fields there.
+	// Failed is added by a trainer that could not train the group.
 	Failed bool `json:"failed,omitempty"`
 }
 

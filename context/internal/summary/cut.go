@@ -33,16 +33,11 @@ func isSummary(m rollout.Message) bool {
 // SelectCut returns the first entry that stays, and false when there is nothing to
 // summarise before it.
 //
-// It walks back from the end until it has passed keepRecent estimated tokens, and cuts at
+// It walks back from the end until it has passed keepRecent tokens, and cuts at
 // the next allowed place after that. If there is none, it takes the last allowed place
 // before. A cut is allowed before a user or an assistant message, but not between a call
 // and its results.
-func SelectCut(v View, keepRecent int) (int, bool) {
-	return SelectCutWith(v, keepRecent, EstimateTokens)
-}
-
-// SelectCutWith is [SelectCut] for a policy that tells the tokens of a message.
-func SelectCutWith(v View, keepRecent int, tokens func(rollout.Message) int) (int, bool) {
+func SelectCut(v View, keepRecent int, tokens func(rollout.Message) int) (int, bool) {
 	first := 0
 	if v.Head {
 		first = 1

@@ -67,7 +67,7 @@ func TestSelectCut(t *testing.T) {
 		{"no cut before an entry without messages", "u - a", 3, -1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			cut, ok := summary.SelectCut(viewed(tc.entries), tc.keep)
+			cut, ok := summary.SelectCut(viewed(tc.entries), tc.keep, summary.EstimateTokens)
 			if !ok {
 				cut = -1
 			}
@@ -152,7 +152,7 @@ func conversation(rt *rapid.T) summary.View {
 func TestCutsSplitNoCall(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := conversation(rt)
-		cut, ok := summary.SelectCut(v, rapid.IntRange(0, 200).Draw(rt, "keep"))
+		cut, ok := summary.SelectCut(v, rapid.IntRange(0, 200).Draw(rt, "keep"), summary.EstimateTokens)
 		if !ok {
 			return
 		}
@@ -174,13 +174,13 @@ func TestNothingToCutAfterACompaction(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := conversation(rt)
 		keep := rapid.IntRange(0, 200).Draw(rt, "keep")
-		cut, ok := summary.SelectCut(v, keep)
+		cut, ok := summary.SelectCut(v, keep, summary.EstimateTokens)
 		if !ok {
 			return
 		}
 		notes := rollout.User(rapid.StringN(0, 400, -1).Draw(rt, "summary"))
 		after := summary.View{Head: true, Entries: append([][]rollout.Message{{notes}}, v.Entries[cut:]...)}
-		again, ok := summary.SelectCut(after, keep)
+		again, ok := summary.SelectCut(after, keep, summary.EstimateTokens)
 		require.False(rt, ok, "cut at %d, then at %d", cut, again)
 	})
 }

@@ -132,7 +132,7 @@ func piAnswerOf(tc piCase) piAnswer {
 			out.Estimates = append(out.Estimates, summary.EstimateTokens(own))
 		}
 	}
-	cut, ok := summary.SelectCut(v, tc.Keep)
+	cut, ok := summary.SelectCut(v, tc.Keep, summary.EstimateTokens)
 	out.Cut = cut
 	if !ok {
 		cut, out.Cut = len(v.Entries), -1
