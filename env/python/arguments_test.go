@@ -105,7 +105,7 @@ func TestGameOrTools(t *testing.T) {
 	} {
 		var notices strings.Builder
 		h.Notice = &notices
-		path := file(t, "env.py", "class E:\n    def reset(self): return ''\n    def _end(self): return '', 1, True\n    def step(self, move): "+c.step)
+		path := file(t, "env.py", "class E:\n    def reset(self): return ''\n    def _end(self): return '', 1, True\n    def step(self, move): 'Moves.'; "+c.step)
 		assert.Equal(t, c.want, open(t, h, EnvConfig{Path: path, Convention: c.convention}).loaded.Replies, c.step)
 		assert.Equal(t, c.want == "tools", strings.Contains(notices.String(), "env.convention"), c.step)
 	}

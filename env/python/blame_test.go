@@ -215,7 +215,7 @@ func TestEachTypeOfErrorIsAWarning(t *testing.T) {
 	score, err := w.Abilities().Score(t.Context(), start.Session)
 	require.NoError(t, err)
 	assert.Equal(t, new(0.0), score)
-	assert.Regexp(t, `^.*on_error: zero.*env.py:4: KeyError\nTraceback`, strings.Join(newWarnings(h), "\n"))
+	assert.Regexp(t, `^.*on_error: zero.*env.py:5: KeyError\nTraceback`, strings.Join(newWarnings(h), "\n"))
 }
 
 func TestTimeLimitCannotBeCaught(t *testing.T) {

@@ -64,14 +64,15 @@ class RealClassTest(unittest.TestCase):
 
     def test_skyrl(self):
         base = defined("skyrl", "train/generators/base.py", ["TrajectoryID", "GeneratorOutput"], torch=ANY_TORCH)
-        names = ["validate_generator_output", "_validate_step_wise_fields"]
-        checks = defined("skyrl", "train/utils/trainer_utils.py", names, GeneratorOutput=dict, np=numpy, logger=mock.Mock())
+        names = ["validate_generator_output", "_validate_step_wise_fields", "_validate_per_token_side_channels"]
+        space = {"GeneratorOutput": dict, "np": numpy, "logger": mock.Mock(), "SAMPLE_SUPPORT_FIELD": "rollout_sample_support"}
+        checks = defined("skyrl", "train/utils/trainer_utils.py", names, **space)
         with mock.patch.dict("sys.modules", {"skyrl.train.generators.base": base}):
             for run, step_wise in ((runs.quickstart(), False), (runs.folded(), True)):
                 taken = rows(run)
                 out = trainers.skyrl(taken)
                 checks.validate_generator_output(len(taken), out, step_wise=step_wise)
-                self.assertLessEqual(out.keys(), base.GeneratorOutput.__annotations__.keys())
+                self.assertLessEqual(out.keys(), base.GeneratorOutput.__required_keys__ | base.GeneratorOutput.__optional_keys__)
                 self.assertEqual(len({t.to_string() for t in out["trajectory_ids"]}), len({row["rollout_id"] for row in taken}))
 
     def test_tinker(self):

@@ -20,7 +20,10 @@ def is_tool_object(value: object) -> bool:
 
 
 def schema_of(tool: Any) -> ToolSchema:
-    return checked_schema(tool.to_spec(), f"{type(tool).__name__}.to_spec")
+    spec = tool.to_spec()
+    if isinstance(spec, dict):  # the cookbook's tools for tau2-bench have another name for the key
+        spec = {"parameters" if key == "parameters_schema" else key: value for key, value in spec.items()}
+    return checked_schema(spec, f"{type(tool).__name__}.to_spec")
 
 
 class ToolObject:

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import functools
 import importlib
+from collections.abc import Callable
 from contextlib import suppress
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 from .. import PACKAGE
-from ..adapters.environments.base import Environment, packages_of, sample
+from ..adapters.environments.base import Environment, Options, class_made_by, packages_of, sample
 from ..adapters.environments.games import GAME, declares_text, gem_bases, is_game, role_of_step
 from ..adapters.environments.tools import WithTools
+from ..boundary.hints import hint_of
+from ..boundary.signatures import Signature
 from ..runtime.calls import Call, Limit, Unsupported
 from ..runtime.files import import_module, locate, read_tree, short
 from .object_environments import finish_object, parts_of_object
@@ -19,6 +22,7 @@ from .object_environments import finish_object, parts_of_object
 if TYPE_CHECKING:
     from ..runtime.frames import Frame
 
+MESSAGE_ENV = "the form of MessageEnv"  # it needs no base class, and the package has no registry of names
 # Each package of environments has a module in adapters/environments, and a class there.
 ADAPTERS = {
     "reasoning_gym": "reasoning_gym.ReasoningGym",
@@ -28,6 +32,7 @@ ADAPTERS = {
     "verifiers": "verifiers.Verifiers",
     "aviary": "aviary.Aviary",
     "trl": "trl.Trl",
+    MESSAGE_ENV: "tinker_cookbook.MessageEnv",
 }
 
 
@@ -43,6 +48,8 @@ def kind_of(made: type) -> str | None:
 
     It is None if the class is no environment.
     """
+    if is_message_env(made):
+        return MESSAGE_ENV
     if not any(callable(getattr(made, method, None)) for method in ("reset", "init", "load", "get_new_env")):
         return None
     bases = packages_of(made)
@@ -53,6 +60,25 @@ def kind_of(made: type) -> str | None:
     if known or not hasattr(made, "reset"):
         return known
     return "gymnasium" if is_game(made) else "trl"
+
+
+def is_message_env(made: type) -> bool:
+    """Says whether a class has the form of tinker-cookbook's MessageEnv. With `reset`, the hint of `step` must say so."""
+    if not all(callable(getattr(made, method, None)) for method in ("initial_observation", "step")):
+        return False
+    returned = getattr(hint_of(getattr(made, "step", None), "return"), "__name__", "")
+    return not hasattr(made, "reset") or returned == "MessageStepResult"
+
+
+async def kind_made_by(call: Call, make: Callable[..., object], options: Options) -> str | None:
+    """Returns the key of ADAPTERS for a class, or for a function that makes the environment."""
+    if isinstance(make, type):
+        return kind_of(make)
+    # Only a MessageEnv is made from its task, so no object can be made of it here.
+    hinted = class_made_by(make)
+    if hinted and is_message_env(hinted) or Signature.of(make).missing(options):
+        return MESSAGE_ENV
+    return kind_of(type(await call.run(sample, make, options)))
 
 
 def choose_environment(module: ModuleType, file: str) -> str:
@@ -94,9 +120,7 @@ async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
     if given:
         name = given.name
         make, functions = parts_of_object(given.value)
-        package = frame.get("convention") or kind_of(
-            make if isinstance(make, type) else type(await call.run(sample, make, options))
-        )
+        package = frame.get("convention") or await kind_made_by(call, make, options)
     elif package == "skyrl_gym":
         make, options = module.make, {**options, "env_class": name}  # without a name, the row names it
     elif package == "gem" and name and not hasattr(module, name) and hasattr(module, "make"):
@@ -119,9 +143,7 @@ async def load_environment(call: Call, frame: Frame) -> tuple[str, Environment]:
         make = getattr(module, name, None)
         if not callable(make):
             raise Unsupported(f"{short(file)} has no class {name}")
-        package = frame.get("convention") or kind_of(
-            make if isinstance(make, type) else type(await call.run(sample, make, options))
-        )
+        package = frame.get("convention") or await kind_made_by(call, make, options)
     environment = await call.run(adapter_of(package or "trl"), make, options)
     await environment.prepare(call)
     if given:

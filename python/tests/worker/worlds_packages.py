@@ -1,10 +1,11 @@
-"""Unusual uses of the real TextWorld and aviary. cmd/internal/e2e/packages has their own loops."""
+"""Unusual uses of the real TextWorld, aviary and verifiers. cmd/internal/e2e/packages has their own loops."""
 
 import json
 import subprocess
 import sys
 from pathlib import Path
 
+from focus_worker.runtime.blame import JobError
 from focus_worker.runtime.calls import Unsupported
 from played import Played
 
@@ -43,6 +44,16 @@ class Growing(DummyEnv):
     async def step(self, action):
         self.tools = self.tools[1:]
         return [], 0, False, False
+"""
+VERIFIERS = """
+import verifiers.v1 as vf
+class Plain(vf.Task[vf.TaskData, vf.State, vf.TaskConfig]):
+    @vf.reward
+    async def right(self, trace): return 1.0
+class Odd(Plain):
+    %s
+class Tasks(vf.Taskset[Plain, vf.TasksetConfig]):
+    def load(self): return [Plain(vf.TaskData(prompt="a")), Odd(vf.TaskData(prompt="b"))]
 """
 
 
@@ -83,3 +94,29 @@ class Aviary(Played):
         for name, text in refusals.items():
             with self.assertRaisesRegex(Unsupported, text):
                 self.play(AVIARY, name, {}, ["Hello."])
+
+
+class Verifiers(Played):
+    def test_a_hook_that_focus_does_not_call_is_refused_by_name(self):
+        methods = ("setup", "nudge", "finalize", "finalize_services", "stage_verifier", "deployment_spec")
+        for name, hook in {
+            **{name: f"async def {name}(self, trace): pass" for name in methods},
+            "a runtime for tested": "@vf.reward\n    async def tested(self, runtime): pass",
+            "a deployment for served": "@vf.metric\n    async def served(self, deployment): pass",
+            "edit": "@vf.intercept\n    async def edit(self, response: vf.Response): pass",
+            "rude": "@vf.stop\n    async def rude(self, response: vf.Response): pass",
+            "long": "@vf.stop(skip_scoring=-1)\n    async def long(self, trace: vf.Trace): pass",
+        }.items():
+            with self.assertRaisesRegex(Unsupported, f"this taskset needs (a call of its hook )?{name};"):
+                self.load("environment", VERIFIERS % hook, "Tasks")
+
+    def test_a_stop_is_asked_before_the_reply(self):
+        source = VERIFIERS % "@vf.stop\n    async def never(self, trace: vf.Trace): return True"
+        with self.assertRaisesRegex(JobError, "the hook never stops the task 1"):
+            self.play(source, "Tasks", {"index": 1}, [])
+
+    def test_a_drop_needs_no_reason(self):
+        self.load("environment", VERIFIERS % "@vf.reward\n    async def graded(self, trace): trace.drop('')", "Tasks")
+        for index, want in enumerate([1, None]):
+            self.ask("open", row={"index": index}, messages=[{"role": "user", "content": "a"}])
+            self.assertEqual(self.ask("step", text="1")["outcome"], want)

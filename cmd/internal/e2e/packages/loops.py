@@ -68,10 +68,11 @@ class Played:
     replies: list[Reply] = field(default_factory=list)
     steps: list[Step] = field(default_factory=list)
     raised: bool = False  # at the last reply
+    dropped: bool = False  # the package gives it no reward on purpose
 
     @property
     def reward(self) -> float | None:
-        return None if self.raised else sum(step.reward for step in self.steps)
+        return None if self.raised or self.dropped else sum(step.reward for step in self.steps)
 
 
 @dataclass

@@ -17,7 +17,7 @@ import in_focus
 import tokens
 from loops import Case, LeftOut
 
-PACKAGES = ["textarena", "gem", "skyrl_gym", "reasoning_gym", "textworld", "aviary"]
+PACKAGES = ["textarena", "gem", "skyrl_gym", "reasoning_gym", "textworld", "aviary", "verifiers", "tinker_cookbook"]
 NOWHERE = os.fdopen(os.open(os.devnull, os.O_WRONLY), "w")  # it stays open, because NLTK keeps it
 
 

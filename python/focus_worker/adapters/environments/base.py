@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ...boundary.declarations import Guesses
+from ...boundary.hints import class_of, hint_of, innermost
 from ...boundary.signatures import Signature
 from ...boundary.tools import self_names
 from ...runtime.calls import FRAME, Call
@@ -127,6 +128,12 @@ def sample(make: Callable[..., object], options: Options) -> Any:
     made = make(**options)
     FRAME.get().setdefault("inspected", []).append(made)
     return made
+
+
+def class_made_by(make: Callable[..., object]) -> type | None:
+    """Returns the class of the objects that make returns, if a partial or a type hint shows it."""
+    inner = innermost(make)
+    return inner if isinstance(inner, type) else class_of(hint_of(make, "return"))
 
 
 def packages_of(kind: type) -> set[str]:
