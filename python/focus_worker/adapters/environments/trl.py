@@ -13,6 +13,7 @@ from ...runtime.calls import Call, Unsupported
 from .base import Options, as_written, needs_arguments, sample
 from .chosen_tools import WithChosenTools
 from .games import misnamed_reward, role_of_step
+from .offered import names_now
 from .resets import columns_for
 
 if TYPE_CHECKING:
@@ -53,10 +54,9 @@ class Trl(WithChosenTools):
         self.undocumented = [name for name in self.methods if not is_documented(self.kind, self.members[name])]
         self.tools = [schema for schema in self.tools if schema["name"] not in self.undocumented]
 
-    def check_tools(self, state: object) -> None:
-        """Refuses the methods without a docstring, unless the object has listed its tools by the end of `reset`."""
-        own = getattr(state, "tools", None)
-        if isinstance(own, (list, tuple)) and all(isinstance(name, str) and name in self.members for name in own):
+    def check_tools(self, own: list[str] | None) -> None:
+        """Refuses the methods without a docstring, unless the object has its own list of tools after `reset`."""
+        if own is not None and (not own or any(name in self.members for name in own)):
             return
         names = ", ".join(f"{self.kind.__name__}.{name}" for name in self.undocumented)
         others = [name for name in self.methods if name not in self.undocumented]
@@ -73,7 +73,7 @@ class Trl(WithChosenTools):
         columns = columns_for(state, frame, frame.get("row") or {})
         observation = await call.run(state.reset, **columns)
         if self.undocumented:
-            self.check_tools(state)
+            self.check_tools(await names_now(call, state))
         return state, add_observation(state.reset, prompt_of(frame), observation)
 
     async def step(self, call: Call, state: object, text: str, tool: StepCall | None) -> StepAnswer:
