@@ -22,6 +22,10 @@ class Copying(Door):
     def _shown(self): return [dict(one) for one in self.history]
 class Window(Door):
     def _shown(self): return self.history[:1] + self.history[-2:]
+class Calling(Door):
+    async def step(self, message):
+        self.history += [message, *({"role": "tool", "content": one.function.arguments} for one in message["tool_calls"])]
+        return MessageStepResult(reward=0, episode_done=False, next_messages=self.history)
 class WithReset(Door):
     def __init__(self): pass
     def reset(self, code): Door.__init__(self, code)
@@ -58,6 +62,14 @@ class Doors(Played):
             ({"question": "Why?", "system": "More."}, [rules, why], [said("system", "Rules.\n\nMore."), why]),
         ):
             self.assertEqual(self.ask("open", row={"code": 7, **row}, messages=prompt)["messages"], want)
+
+    def test_only_a_class_that_may_take_calls_needs_a_parser_for_them(self) -> None:
+        for name, want in {"Door": False, "hinted": False, "unhinted": True, "Calling": True}.items():
+            self.assertEqual(self.load("environment", DOORS, name)["tools_vary"], want, name)
+        self.ask("open", row={"code": 7})
+        reply = {"content": "", "calls": [{"name": "try", "arguments": {"code": n}} for n in (1, 2)]}
+        answer = self.ask("step", call={"name": "call", "arguments": reply})
+        self.assertEqual([one["content"] for one in answer["messages"]], ['{"code": 1}', '{"code": 2}'])
 
     def test_what_cannot_be_played_exactly_is_refused(self) -> None:
         for name, row, error, text in (

@@ -49,7 +49,7 @@ class Atlas:
     @tool  # type: ignore[untyped-decorator]
     async def lookup(self, city: Annotated[str, "Its English name"]) -> ToolResult:
         """Finds the population of a city."""
-        self.score = 0.25
+        self.score = self.score or 0.25
         return simple_tool_result(str({"Lisbon": self.answer}[city]))
 
     @tool  # type: ignore[untyped-decorator]

@@ -18,6 +18,7 @@ from ...boundary.signatures import Signature
 from ...boundary.tool_objects import cookbook_class, is_tool_object, schema_of
 from ...runtime.blame import JobError
 from ...runtime.calls import Call, Unsupported
+from ...runtime.reach import Reach
 from .aviary import in_order_of
 from .base import Environment, Options, class_made_by
 from .offered import Offer
@@ -35,7 +36,7 @@ class MessageEnv(Environment):
     """The constructor takes the task, and `step` answers each message of the model with the whole conversation."""
 
     convention = "tinker-cookbook"
-    observes = waits = relays_reply = tools_vary = True
+    observes = waits = relays_reply = True
     branching = "replay"  # its tools and its reward are often closures, and those of a copy would change the original
 
     def __init__(self, make: Callable[..., Any], options: Options) -> None:
@@ -43,6 +44,7 @@ class MessageEnv(Environment):
         self.tools = [{"name": "call", "description": "", "parameters": {"type": "object"}}]
         self.relays = []
         self.kind = class_made_by(make) or object
+        self.tools_vary = may_take_calls(self.kind)
         self.signature = Signature.of(make)
         self.either = not self.signature.missing(options)
 
@@ -121,6 +123,14 @@ class MessageEnv(Environment):
             call.releases = True
             await call.run(state.cleanup)
         await super().release(call, state)
+
+
+def may_take_calls(kind: type) -> bool:
+    """Says whether the parser must read calls from the start. Otherwise the model needs no template that has them."""
+    if not hasattr(kind, "initial_observation") or kind.__name__ == "EnvFromMessageEnv":
+        return True  # only its objects show what it is
+    # A class can describe its tools in its own words, and has no attribute `tools` then.
+    return any("tool_calls" in Reach(base, None).texts() for base in kind.__mro__ if "step" in vars(base))
 
 
 def tool_call(call_id: str, call: StepCall) -> object:
