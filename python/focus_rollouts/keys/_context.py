@@ -82,8 +82,8 @@ class ContextKeepRecent(TypedDict, total=False):
     """keeps the first messages of the task and the last messages of the conversation"""
 
     keep: int | None
-    """The number of messages that stay after the first messages of the task. Unread results and the user's latest
-    request stay too, if they fit. With 0, only the task stays. Default 4."""
+    """The number of messages that stay after the first messages of the task. Unread results stay too, if they fit.
+    With 0, only the task and the user's open request stay. Default 4."""
     kind: Required[Literal["keep_recent"]]
     """keeps the first messages of the task and the last messages of the conversation"""
     no_step: bool

@@ -253,8 +253,11 @@ class PolicyTinylm(TypedDict, total=False):
 
 
 class PolicyVllm(TypedDict, total=False):
-    """one vLLM server; deprecated, use the kind server"""
+    """another name for the kind server, with the same keys"""
 
+    admin_key_env: _forms.Text
+    """The environment variable that has the key for loading weights, which is SGLang's --admin-api-key. Default:
+    that of `api_key_env`."""
     api_key_env: _forms.Text
     """The environment variable that has the server's key. Default: no key is sent."""
     backoff: _forms.Text
@@ -266,14 +269,20 @@ class PolicyVllm(TypedDict, total=False):
     """Sends the version as cache salt, so that the server never uses the prefix cache of old weights with new
     ones. Default true. It has no effect until a version is known. Set it to false to share the cache with other
     clients."""
+    cache_tokens: int | Literal["off"]
+    """The size of each replica's KV cache in tokens, or of each data-parallel rank's. focus keeps the running
+    conversations within it, whatever the server tells. With `off`, no conversation waits for room. Default 0:
+    focus finds the size."""
     chat_template_kwargs: Mapping[Any, Any]
     """Variables that the chat template gets, such as {enable_thinking: false}. The built-in ChatML has none."""
     connections: int
-    """How many requests can be open at the same time. Others wait, and their time limits do not run yet. Default
-    512, at least 1. Keep it below the server's listen backlog (2,048)."""
+    """The most requests that are open at the same time, on all servers together. Default 0: as many as the
+    servers' load and the limit of open files allow."""
     date: _forms.Text | datetime.date
     """Today's date for chat templates that ask for it, in quotes, such as "2026-01-31". Default: none, and the job
     is refused if the template asks for a date."""
+    dialect: _forms.Text
+    """The API of the servers: vllm, vllm-generate, sglang or llama. Default: each server is asked."""
     echo_every: int
     """Makes every Nth later request return its prompt too. Default 64; 0 means never. Reading the returned prompt
     is a large part of a client's cost."""
@@ -288,12 +297,18 @@ class PolicyVllm(TypedDict, total=False):
     fork: follow the template and start a new training sequence. keep: send the ids as they were sampled. fail:
     end the rollout. Default fork."""
     kind: Required[Literal["vllm"]]
-    """one vLLM server; deprecated, use the kind server"""
+    """another name for the kind server, with the same keys"""
     logprob_mode: _forms.Text
     """The kind of the server's logprobs: raw or processed. Default: it is measured. If it is set, a server with
     the other kind is refused."""
+    max_window: int
+    """Lowers the context length to this number of tokens if it is larger. Unlike `window`, it may be more than the
+    server allows. Default 0: no limit."""
     model: _forms.Text
-    """The name under which the server has the model. Default: the server's only model."""
+    """The name under which the server has the model or a LoRA adapter. Default: the server's only model."""
+    omit_seeds: bool
+    """Leaves the seeds out of requests, so that a GPU can use its faster sampler. `focus doctor JOB` measures the
+    gain. `--resume` and `--reuse` still work. Default false."""
     priority: int
     """Priority of the requests. A server with --scheduling-policy priority runs requests with a lower number
     first. Default 0, which is not sent."""
@@ -302,13 +317,14 @@ class PolicyVllm(TypedDict, total=False):
     parser that focus would choose. With {}, no response template is used. Default: that of the tokenizer, if no
     dialect fits."""
     retries: int
-    """How often a failed request is sent again. Default 8; 0 means never."""
+    """How often a failed request is sent again. Default 8; 0 means never. With several servers, each time includes
+    a second attempt on another one."""
     template: _forms.Text
     """Says which chat template is used. auto: the one in the model's folder, or the built-in ChatML if the folder
     has none. chatml: always the built-in ChatML, with tools as Hermes writes them. Default auto."""
     tokenizer: _forms.Text
     """The served model: its folder with tokenizer.json, or its name on Hugging Face, such as Qwen/Qwen3-0.6B or
-    Qwen/Qwen3-0.6B@REVISION. Required."""
+    Qwen/Qwen3-0.6B@REVISION. Default: the one that the server names."""
     tokens: _forms.Text
     """Says whether text from tools and users can become control tokens. task: only tags such as `<think>` in the
     prompt of a row, and no token that begins or ends a turn. safe: never. hf-exact: always, so that the token
@@ -320,8 +336,17 @@ class PolicyVllm(TypedDict, total=False):
     trust_samples: bool
     """Lets a job go on although the server returns tokens that its own logprobs rule out. Set it if the server
     forces tokens on purpose. `focus doctor JOB` then reports a wrong sampler, and does not fail. Default false."""
+    trust_weights: bool
+    """Leaves out the checksums and the comparison of logprobs at an update of the weights. A server that quantises
+    them can fail that comparison. Default false."""
     url: _forms.Text
-    """The server's address, such as http://127.0.0.1:8000. A /v1 at the end is ignored. Required."""
+    """The server's address, such as http://127.0.0.1:8000. A /v1 at the end is ignored. A user and password in it
+    are sent as basic authentication."""
+    urls: Sequence[_forms.Text]
+    """The addresses of several replicas of one model, in place of `url`."""
+    urls_file: _forms.Text
+    """A file with one address in each line, in place of `url`. It is read every second, so replicas can join and
+    leave a running job."""
     version: _forms.Text
     """The name of the weights, which is recorded with each reply. Default: the server's name for its weights, or
     the name of the model."""

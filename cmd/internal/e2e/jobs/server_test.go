@@ -140,7 +140,7 @@ func TestUnusableServersAreRefused(t *testing.T) {
 			code, out, errs := focus(t, append([]string{"run", "--quiet", "--out", dir}, overServer(tc.url)...)...)
 			require.Equal(t, cmd.ExitRefused, code, "%s%s", out, errs)
 			require.Contains(t, errs, tc.want)
-			require.Contains(t, errs, "policy: vllm server "+tc.url, "key and server are named")
+			require.Contains(t, errs, "policy: server "+tc.url, "key and server are named")
 			require.Equal(t, 1, strings.Count(errs, "\n"), "one line: %q", errs)
 			require.NoDirExists(t, dir)
 		})
