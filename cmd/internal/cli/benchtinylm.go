@@ -15,8 +15,8 @@ import (
 
 	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/cli/bench/harness"
+	"focus/cmd/internal/cli/bench/measure"
 	"focus/cmd/internal/job"
-	"focus/internal/testkit/measure"
 )
 
 // tinylmJobs are the ways in which the job is played, each with its further arguments.

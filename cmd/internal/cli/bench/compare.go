@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"time"
 
-	"focus/internal/testkit/measure"
+	"focus/cmd/internal/cli/bench/measure"
 )
 
 // Contender plays turns as fast as it can.

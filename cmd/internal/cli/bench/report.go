@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"focus/internal/testkit/measure"
+	"focus/cmd/internal/cli/bench/measure"
 )
 
 // Report has the results of several comparisons.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/cli/bench/harness"
-	"focus/internal/testkit/measure"
+	"focus/cmd/internal/cli/bench/measure"
 )
 
 // Report has the results of all jobs.

@@ -3,7 +3,7 @@ package wholejobs
 import (
 	"focus/cmd/internal/cli/bench"
 	"focus/cmd/internal/cli/bench/harness"
-	"focus/internal/testkit/measure"
+	"focus/cmd/internal/cli/bench/measure"
 )
 
 // Report has the results of all jobs.

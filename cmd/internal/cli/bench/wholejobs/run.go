@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/cli/bench/harness"
-	"focus/internal/testkit/measure"
+	"focus/cmd/internal/cli/bench/measure"
 )
 
 // Config has the flags of focus bench.

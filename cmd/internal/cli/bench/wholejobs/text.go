@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/cli/bench"
-	"focus/internal/testkit/measure"
+	"focus/cmd/internal/cli/bench/measure"
 )
 
 // Text returns the report for a person.
