@@ -18,12 +18,12 @@ import (
 // contextValues has each use of context.WithValue outside tests, with its reason. A value that is missing from a
 // context does nothing, and nobody notices. So what belongs to a job or a verdict is an argument or a field.
 var contextValues = map[string]string{
-	"policy/origin.go WithOrigin":                   "one request; WithOrigin and Policy.Generate are released",
-	"internal/turn/content/sampled.go WithSampled":  "one step; the released Env.Step takes only the action",
-	"env/remote/shown.go withStep":                  "one step; the released remote.Shown takes only a context and a text",
-	"internal/fault/throttle/throttle.go withScope": "one run of the engine, or one try in it; rewards and environments outlive it, and their released methods get only a context",
-	"internal/host/account/clock.go With":           "one expansion or group; it reaches code behind a released Player, Env or Policy, and decides no row",
-	"internal/fault/secret/set.go With":             "users' tools and rewards are built without the job, and their released methods get only a context",
+	"policy/origin.go WithOrigin":                   "one request; WithOrigin and Policy.Generate are public",
+	"internal/turn/content/sampled.go WithSampled":  "one step; the public Env.Step takes only the action",
+	"env/remote/shown.go withStep":                  "one step; the public remote.Shown takes only a context and a text",
+	"internal/fault/throttle/throttle.go withScope": "one run of the engine, or one try in it; rewards and environments outlive it, and their public methods get only a context",
+	"internal/host/account/clock.go With":           "one expansion or group; it reaches code behind a public Player, Env or Policy, and decides no row",
+	"internal/fault/secret/set.go With":             "users' tools and rewards are built without the job, and their public methods get only a context",
 	"internal/fault/blame/await.go withScope":       "users build clients and tools without the job, and a call before its start must neither wait nor count on another try",
 }
 

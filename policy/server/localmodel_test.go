@@ -22,7 +22,7 @@ func TestInfinityHidesNoOtherValueOfTheConfig(t *testing.T) {
 
 func TestLocalModelChecksTheIDsOfAReply(t *testing.T) {
 	m := newLocalModel(new(*render.Chat), dialect.Embedded, "")
-	require.NoError(t, m.load(t.Context(), render.Options{}, nil))
+	require.NoError(t, m.load(t.Context(), Config{}))
 	for name, c := range map[string]struct {
 		part dialect.Piece
 		want string
