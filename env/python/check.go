@@ -2,6 +2,7 @@ package python
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,7 +15,7 @@ import (
 )
 
 // check refuses tasks if the function asks for columns that no row has. If only some rows lack
-// a column, the function gets its default or None for them. So it refuses no tasks after it has accepted some.
+// a column, the function gets its default or None for them. It also refuses a cell that does not fit its type hint.
 func (s *scorer) check(tasks []rollout.Task) error {
 	if len(tasks) == 0 {
 		return nil
@@ -30,6 +31,10 @@ func (s *scorer) check(tasks []rollout.Task) error {
 		s.reportClash(tasks[0])
 	}
 	for _, t := range tasks {
+		// The call has a time limit of its own, and ends with the host.
+		if err := s.checkCells(context.Background(), s.fn, t); err != nil {
+			return fmt.Errorf("%s: %w", rowOf(t), err)
+		}
 		for _, name := range s.Truths {
 			if len(t.Truth) == 0 && gjson.GetBytes(columns(t), name).Type == gjson.Null {
 				s.warn(notice.RewardParameter, "truth", "%s has no correct answer, so %s would be None. Remove the row, or name its column in tasks.columns.truth. "+

@@ -40,6 +40,8 @@ type code struct {
 	blocked atomic.Int64
 	// broken has the errors that ended a call without a score.
 	broken firsts.Errors
+	// takesTexts says that no type hint of the code can refuse a cell of a CSV file.
+	takesTexts atomic.Bool
 }
 
 func (h *Host) code(part, path string, threads int, outages Outages) *code {
@@ -52,8 +54,6 @@ func (h *Host) code(part, path string, threads int, outages Outages) *code {
 // loadedTools is the part of an answer to `load` that warns of tool parameters which get plain JSON against their hints.
 type loadedTools struct {
 	Untyped []string
-	// Converted is that of [answerLine], for values such as the attributes of a manager.
-	Converted map[string]string
 }
 
 func (k *code) load(ctx context.Context, f frame, out any) error {
@@ -76,7 +76,6 @@ func (k *code) load(ctx context.Context, f frame, out any) error {
 	for _, text := range tools.Untyped {
 		k.warn(notice.ToolUntyped, text, "%s", text)
 	}
-	k.warnOfConverted(ctx, tools.Converted)
 	if err := checkTypes([]*Host{k.host}, k.outages.Add, k.outages.Remove); err != nil {
 		return k.marked(&Error{kind: kindJob, line: k.path, text: err.Error()}, nil)
 	}
@@ -193,13 +192,24 @@ func (k *code) warn(kind notice.Code, topic, format string, args ...any) {
 	k.host.job.warnings.WarnAbout(kind, k.path+" "+topic, fmt.Sprintf("%s %s: %s", k.part, k.path, fmt.Sprintf(format, args...)))
 }
 
-// warnOfConverted passes on the worker's warnings about values outside of their lists of forms.
-func (k *code) warnOfConverted(ctx context.Context, converted map[string]string) {
-	if len(converted) == 0 {
+// doubtCode returns the code of the `doubts` in an answer.
+func (k *code) doubtCode() notice.Code {
+	switch k.part {
+	case "env":
+		return notice.EnvConvention
+	case "player":
+		return notice.ProgramAnswer
+	}
+	return notice.RewardGuess
+}
+
+// warnOfDoubts passes on the worker's warnings about values that the code may not mean as focus reads them.
+func (k *code) warnOfDoubts(ctx context.Context, doubts map[string]string) {
+	if len(doubts) == 0 {
 		return
 	}
-	for _, topic := range slices.Sorted(maps.Keys(converted)) {
-		k.warn(notice.ValueConverted, topic, "%s", secret.Of(ctx).Scrub(converted[topic]))
+	for _, topic := range slices.Sorted(maps.Keys(doubts)) {
+		k.warn(k.doubtCode(), topic, "%s", secret.Of(ctx).Scrub(doubts[topic]))
 	}
 }
 

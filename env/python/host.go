@@ -64,7 +64,8 @@ type Host struct {
 	// Modules has the texts of more modules that each file can import, by their names. Set it before the first use of the host.
 	Modules map[string]string
 
-	warnings notice.Channel
+	readability readability
+	warnings    notice.Channel
 
 	// cfg is asked with its defaults.
 	cfg, asked Config
@@ -187,11 +188,12 @@ func (h *Host) do(ctx context.Context, c *call, out any) error {
 	r, err := h.confirmAnswer(ctx, c, h.exchange(ctx, c)).withRemarks(out)
 	c.blocked, c.services = r.blocked, r.services
 	h.noteInputs(r.inputs)
+	h.AddValues(ctx, r.values)
 	if err == nil && c.together {
 		h.noteRan(c, r.ran)
 	}
 	if c.code != nil {
-		c.code.warnOfConverted(ctx, r.converted)
+		c.code.warnOfDoubts(ctx, r.doubts)
 	}
 	return err
 }

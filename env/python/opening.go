@@ -84,6 +84,9 @@ func (w *World) joined(task rollout.Task, a stepped) []rollout.Message {
 
 // checkTask tries the environment on a task. It refuses a row without a prompt, unless `reset` writes one.
 func (w *World) checkTask(ctx context.Context, task rollout.Task) error {
+	if err := w.checkCells(ctx, w.fn, task); err != nil {
+		return err
+	}
 	if err := w.try(ctx, task); err != nil {
 		return err
 	}

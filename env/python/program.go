@@ -125,7 +125,7 @@ func (p *Playing) MistakeTurn() *int { return scoring.MistakeTurn(p.returned.Mis
 func (p *Playing) Metrics() rollout.Metrics { return p.returned.Metrics }
 
 // Output returns what the function has returned, as a text. If that is neither a reward nor None, noReward says
-// so. A pair such as (3, 5) gives both a reward and noReward. Call it after Wait.
+// so. Call it after Wait.
 func (p *Playing) Output() (text, noReward string) { return p.returned.Output, p.returned.NoReward }
 
 // Wait returns the reward that the function has returned, or nil. The end of ctx cancels the function. If it
@@ -137,8 +137,9 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 		return nil, ctx.Err()
 	case a := <-p.result.answer:
 		r, err := a.withRemarks(p.returned)
-		p.code.warnOfConverted(ctx, r.converted)
+		p.code.warnOfDoubts(ctx, r.doubts)
 		p.code.host.noteInputs(r.inputs)
+		p.code.host.AddValues(ctx, r.values)
 		if r.blocked > longBlocked {
 			p.code.warn(notice.PythonBlocked, "blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
 		}

@@ -128,8 +128,10 @@ type answerLine struct {
 	Err     *workerError
 	Ran     float64
 	Blocked float64
-	// Converted has the warnings about values outside of their lists of forms, by function and place.
-	Converted map[string]string
+	// Doubts has the warnings about values that the code may not mean as focus reads them, by topic.
+	Doubts map[string]string
+	// Values is the argument of [Host.AddValues]. It has only what no earlier answer has said.
+	Values map[string]string
 	// Inputs has the files that the user's code has read since the last answer that named some.
 	Inputs []string
 	// Services are those of [blame.Call].
@@ -140,7 +142,8 @@ type answerLine struct {
 type remarks struct {
 	// ran is how long the call kept the main thread of its worker, and blocked the part of that without use of the CPU.
 	ran, blocked time.Duration
-	converted    map[string]string
+	doubts       map[string]string
+	values       map[string]string
 	inputs       []string
 	services     []string
 }
@@ -158,11 +161,12 @@ func (a answer) withRemarks(out any) (remarks, error) {
 		return remarks{services: line.Services}, line.Err.read()
 	}
 	return remarks{
-		ran:       time.Duration(line.Ran * float64(time.Second)),
-		blocked:   time.Duration(line.Blocked * float64(time.Second)),
-		converted: line.Converted,
-		inputs:    line.Inputs,
-		services:  line.Services,
+		ran:      time.Duration(line.Ran * float64(time.Second)),
+		blocked:  time.Duration(line.Blocked * float64(time.Second)),
+		doubts:   line.Doubts,
+		values:   line.Values,
+		inputs:   line.Inputs,
+		services: line.Services,
 	}, nil
 }
 

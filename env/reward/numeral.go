@@ -55,7 +55,7 @@ const decimal = `(\d+(?:,\d+)*(?:\.\d+)?|\.\d+)`
 // words such as million.
 var numeral = lazyregexp.New(`([-+]?)(?:[$€£¥]+\s?)?([-+]?)(?:(\d+)\s+(\d+)/(\d+)|` + decimal +
 	`(?:\s?/\s?` + decimal + `|[eE]([-+]?\d+)|\s*[*x]\s*10\s*\^\s*\{?\s*([-+]?\d+)\s*\}?|\^\{?([-+]?\d+)\}?)?)(\s?%)?` +
-	`((?i:[ -]*(?:hundred|thousand|million|billion|trillion|lakh|crore)s?\b)*)`)
+	`((?i:[ $-]*(?:hundred|thousand|million|billion|trillion|lakh|crore)s?\b)*)`)
 
 // scaleWords has the values of the last group of numeral.
 var scaleWords = map[string]int64{"hundred": 1e2, "thousand": 1e3, "lakh": 1e5, "million": 1e6, "crore": 1e7, "billion": 1e9, "trillion": 1e12}
@@ -151,7 +151,7 @@ func parseNumber(text string, m []int) *number {
 	if n.value == nil {
 		return nil
 	}
-	for word := range strings.FieldsSeq(strings.ReplaceAll(strings.ToLower(group(12)), "-", " ")) {
+	for word := range strings.FieldsFuncSeq(strings.ToLower(group(12)), func(r rune) bool { return strings.ContainsRune(" $-", r) }) {
 		n.value.Mul(n.value, big.NewRat(scaleWords[strings.TrimSuffix(word, "s")], 1))
 	}
 	operator := group(1) != "" && operand.MatchString(end(text[:m[0]]))

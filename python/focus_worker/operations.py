@@ -10,6 +10,8 @@ from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, Any
 
 from .adapters.environments.base import Environment
+from .adapters.environments.resets import check_cells
+from .adapters.environments.tools import WithTools
 from .boundary.columns import open_picture
 from .boundary.provided import offer
 from .boundary.signatures import Signature
@@ -35,6 +37,7 @@ if TYPE_CHECKING:
     from .boundary.declarations import Guesses
     from .runtime.frames import Frame
     from .runtime.messages import (
+        CellsAnswer,
         ColumnAnswer,
         FormAnswer,
         GPUAnswer,
@@ -71,7 +74,7 @@ async def load(frame: Frame) -> Mapping[str, object]:
         offer(frame.get("modules", {}))
     loaded = await load_code(frame)
     unknown: LoadedFiles = {"unknown_types": unknown_types(frame.get("listed_types", ()))}
-    tools: LoadedTools = {"untyped": frame.get("untyped", []), "converted": frame.pop("converted", {})}
+    tools: LoadedTools = {"untyped": frame.get("untyped", [])}
     files: LoadedFiles = {"files": given.digests if given else files_of_job(), "versions": versions.DIGESTS}
     return {**loaded, **unknown, **tools, **files}
 
@@ -204,6 +207,14 @@ async def reads(frame: Frame) -> ColumnAnswer:
     return {"reads": is_parameter or any(column in Reach(root, None).texts() for root in roots)}
 
 
+async def cells(frame: Frame) -> CellsAnswer:
+    """Refuses a row of a CSV file if a cell does not fit the hint of its parameter. It runs no code of the user."""
+    loaded, row = LOADED[frame["fn"]], frame["samples"][0]
+    if isinstance(loaded, WithTools):
+        return {"typed": check_cells(loaded.kind, row)}
+    return {"typed": isinstance(loaded, Reward) and loaded.check_cells(row)}
+
+
 async def tasks(frame: Frame) -> TasksAnswer:
     environment, offset = LOADED[frame["fn"]], frame["offset"]
     end = min(offset + frame["count"], environment.count)
@@ -288,3 +299,4 @@ OPERATIONS: dict[str, Callable[[Frame], Awaitable[Mapping[str, object]]]] = {
     for f in (load, machine, gpu, score, reads, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)
 }
 OPERATIONS["open"] = open_session
+OPERATIONS["cells"] = cells

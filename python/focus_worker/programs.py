@@ -7,17 +7,19 @@ import contextlib
 import enum
 import functools
 import json
+import numbers
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from .adapters.dspy_cache import switch_off_caches
-from .boundary.forms import converted, listed_text, shown
+from .boundary.forms import doubt, only_item, shown
 from .boundary.messages import message_of
-from .boundary.results import NoScore, as_score, split_agents, split_result, text_of
+from .boundary.readable import Reader
+from .boundary.results import NoScore, as_score, split_agents, split_result
 from .boundary.signatures import Signature, is_async
 from .runtime import clock
 from .runtime.blame import FATAL, JobError
-from .runtime.calls import FRAME, Call, Randomness, Unsupported, value_or_error
+from .runtime.calls import Call, Randomness, Unsupported, value_or_error
 from .runtime.files import import_module, locate, read_tree
 
 if TYPE_CHECKING:
@@ -29,7 +31,6 @@ if TYPE_CHECKING:
 
 LONGEST_OUTPUT = 1 << 20  # characters; focus hides secrets, and then cuts it to its own limit
 OUTPUT = "its output, or in it"
-PRINTED = "Rewards read it as Python prints it. Return a text, a number, or data that JSON can hold"
 OFFERED = ("row", "base_url", "api_key", "model", "prompt", "messages")
 FUNCTIONS: dict[str, tuple[Callable[..., Any], Signature]] = {}  # by the name that the caller gave
 # Each running rollout has its task here, and a function that returns its seconds so far.
@@ -124,47 +125,50 @@ def result_of(function: object, value: object) -> dict[str, object]:
     """Turns a program's result into its `output` and its `reward`. If the result is no score, `no_reward` says why."""
     has_both = isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"}
     scored = score_in(function, value)
-    # Only focus knows whether the score counts. If it does not, [3, 5] is an answer, and no score that needs a warning.
-    if FRAME.get().pop("converted", None):
-        scored.setdefault("no_reward", f"the function returned {shown(value)}, and focus reads {scored.get('reward')}")
     output = as_output(function, value["output"] if isinstance(value, dict) and has_both else value)
     return {"output": output, **scored}
 
 
-def score_in(function: object, value: object) -> dict[str, object]:
+def score_in(function: object, value: Any) -> dict[str, object]:
     """Returns the `reward` in a program's result with what belongs to it, or else `no_reward`."""
+    is_sequence = isinstance(value, (list, tuple)) and not hasattr(value, "_fields")
+    if is_sequence and any(isinstance(only_item(item), numbers.Number) for item in value[1:]):
+        # [3, 3] can be the model's answer, which must not choose its own reward.
+        return {"no_reward": f"the function returned {shown(value)}, which has several numbers"}
     try:
         value, agents = split_agents(function, value)
-        score, rest = split_result(function, value, "score")
+        score, rest = split_result(function, value)
         if isinstance(value, dict):
             rest.pop("output", None)  # an answer such as 42 is no metric
         return {**agents, **as_score(function, "reward", score, rest)}
-    except (NoScore, OverflowError) as error:
+    except (NoScore, JobError, OverflowError) as error:  # only focus knows whether the job needs the score
         return {"no_reward": str(error)}
 
 
 def as_output(function: object, value: object) -> str:
     """Returns a text or a number as it would be printed, and a collection, a dataclass or a pydantic model as JSON."""
-    # The JSON of a whole message stays the output, because rewards of earlier releases may parse it.
     if message_of(value):
-        converted(function, OUTPUT, value, "The output is the whole message. Return its `content`, or json.dumps(...)")
+        doubt(function, OUTPUT, value, "The output is the whole message. Return its `content`, or json.dumps(...)")
+    reader = Reader()
     try:
-        value = as_plain(function, value)
+        value = as_plain(reader, value)
         text = (
-            json.dumps(value, ensure_ascii=False, default=functools.partial(as_plain, function))
+            json.dumps(value, ensure_ascii=False, default=functools.partial(as_plain, reader))
             if isinstance(value, (dict, list, tuple))
             else str(value)
         )
     except (TypeError, ValueError, RecursionError):
-        converted(function, OUTPUT, value, PRINTED)
-        text = text_of(value)
+        text = reader.text(value)
+    if reader.unreadable:
+        advice = f"Rewards read only the name of the class {reader.unreadable}. Return a text or data"
+        doubt(function, OUTPUT, value, advice)
     return "" if value is None else text[-LONGEST_OUTPUT:].encode(errors="replace").decode()
 
 
-def as_plain(function: object, value: Any) -> Any:
+def as_plain(reader: Reader, value: Any) -> Any:
     """Returns what JSON can have in the place of a value."""
     if isinstance(value, enum.Enum):
-        return as_plain(function, value.value)
+        return as_plain(reader, value.value)
     if value is None or isinstance(value, (str, int, float, dict, list, tuple)):
         return value
     if isinstance(value, bytes):
@@ -179,9 +183,7 @@ def as_plain(function: object, value: Any) -> Any:
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if hasattr(value, "tolist"):
         return value.tolist()
-    if listed_text(value) is None:
-        converted(function, OUTPUT, value, PRINTED)
-    return str(value)
+    return reader.text(value)
 
 
 async def used(frame: Frame) -> UsedAnswer:

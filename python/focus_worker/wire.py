@@ -11,6 +11,7 @@ from collections.abc import Coroutine, Iterator, Mapping
 from types import FrameType
 from typing import TYPE_CHECKING, cast
 
+from .boundary import readable
 from .boundary.results import describe, to_json
 from .operations import OPERATIONS, SESSIONS
 from .runtime import calls, inputs
@@ -143,8 +144,10 @@ class Wire:
             STOPS[frame["id"]] = self.loop.create_future()
         try:
             line: AnswerLine = {"ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)}
-            if frame.get("converted"):
-                line["converted"] = frame["converted"]
+            if frame.get("doubts"):
+                line["doubts"] = frame["doubts"]
+            if readable.NEWS and frame["op"] in ("step", "begin", "resume"):
+                line["values"] = readable.news()
             if inputs.NEW and frame["op"] in ("score", "open", "step", "outcome", "play", "begin"):
                 line["inputs"] = inputs.news()
             if "services" in frame:

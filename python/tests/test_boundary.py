@@ -194,12 +194,6 @@ class Boundary(ObjectTest):
         moves = {episode.row["number"]: episode.reward for episode in run.episodes()}
         self.assertEqual(moves, dict(enumerate([1] * len(ends) + [2] * len(others))))
 
-    def converted(self, out):
-        """Returns the warnings of a run about values outside of their lists."""
-        path = pathlib.Path(out, "warnings.json")
-        notices = json.loads(path.read_text()) if path.exists() else []
-        return [notice["text"] for notice in notices if notice["code"] == "value-converted"]
-
     def game_of(self, make):
         class Env(Walk):
             add_get_reward = False
@@ -213,7 +207,7 @@ class Boundary(ObjectTest):
     def test_an_array_of_one_value_is_that_value(self):
         for i, make in enumerate(ARRAYS):
             run = self.played(**self.game_of(lambda value, make=make: make([value])), out=f"run{i}")
-            self.assertEqual((run.summary()["mean_reward"], self.converted(f"run{i}")), (1.5, []))
+            self.assertEqual(run.summary()["mean_reward"], 1.5)
 
     def test_several_flags_stop_the_job_even_with_on_error_zero(self):
         keys = self.game_of(lambda value: value if value == 0.5 else np.array([value, value]))
@@ -231,20 +225,12 @@ class Boundary(ObjectTest):
 
         self.assertEqual(self.played(env=Env).summary()["mean_reward"], 2)
 
-    def test_a_converted_value_is_named_once(self):
-        verdicts = iter([(0.5, 1), (0.25, 1), (0.75, 1)])
-        run = self.played(reward=lambda response: next(verdicts), tasks=["Go on."] * 3, out="run")
-        self.assertEqual(run.summary()["mean_reward"], 0.5)
-        (warning,) = self.converted("run")
-        self.assertRegex(warning, r"returned \(0\.\d+, 1\) as its score.* first value")
-
     def test_a_named_tuple_gives_its_score_by_name(self):
         for field in ("reward", "score"):
             with self.subTest(field):
                 verdict = collections.namedtuple("Verdict", ["passed", field])(True, 0.25)
                 run = self.played(reward=lambda response, verdict=verdict: verdict, tasks=["Go on."], out=field)
                 self.assertEqual(run.summary()["mean_reward"], 0.25)
-                self.assertEqual(self.converted(field), [])
 
     def test_numbers_and_flags_of_arrays_count_as_those_of_python(self):
         def rows(make):

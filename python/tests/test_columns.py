@@ -61,7 +61,7 @@ class Columns(ObjectTest):
         job = {"policy": {"kind": "scripted", "path": ["x"]}, "search": {"size": 2}, "python": {"workers": 1}}
         with contextlib.redirect_stderr(io.StringIO()), warnings.catch_warnings(action="ignore"):
             run = play(job, tasks=tasks, quiet=True, **keys)
-        told = warnings_of(run, "value-converted", "tools-unread", "task-guess")
+        told = warnings_of(run, "env-convention", "reward-guess", "tools-unread", "task-guess")
         return {episode.task_id: episode.reward for episode in run.episodes()}, told
 
 
@@ -117,7 +117,7 @@ class Defaults(Columns):
                 self.assertEqual(self.played(tasks, env="shop.py"), (WITH_DEFAULT, []))
         job = self.scripted("x", env="shop.py")
         self.assertEqual(rewards(job.play(ROWS[:2])), [5, 5, 2, 2])
-        self.assertNotIn("value-converted", [one["code"] for one in job.warnings()])
+        self.assertNotIn("env-convention", [one["code"] for one in job.warnings()])
 
     def test_an_empty_cell_leaves_the_default(self):
         pathlib.Path("shop.py").write_text(SHOP)
@@ -145,6 +145,21 @@ class Defaults(Columns):
 
         pathlib.Path("rows.csv").write_text('id,prompt,bonus\na,Go,"[1, 2]"\n')
         self.assertEqual(self.played("rows.csv", env=game(reset)), ({"a": 3}, []))
+
+    def test_a_cell_that_does_not_fit_is_refused_before_any_rollout(self):
+        scored = []
+
+        def plain(response, bonus: int):
+            return scored.append(bonus) or 1
+
+        def reset(self, bonus: int):
+            return scored.append(bonus) or 1
+
+        pathlib.Path("rows.csv").write_text("id,prompt,bonus\na,Go,1\nb,Go,2\nc,Go,many\n")
+        for keys in {"reward": plain}, {"env": game(reset)}:
+            with self.assertRaisesRegex(JobError, "rows.csv.*4.*bonus: int.*'many'"):
+                self.played("rows.csv", **keys)
+            self.assertNotIn(2, scored)
 
     def test_a_default_that_may_stand_for_the_whole_list_is_named(self):
         def score(completions, bonus=None):

@@ -49,10 +49,10 @@ FLAGS = [
     (0, READ, False),
     ([False], READ, False),
     (np.array([True]), READ, True),
-    (None, NAMED, False),
-    (2, NAMED, True),
-    ("yes", NAMED, True),
-    ([], NAMED, False),
+    (None, READ, False),
+    ([], READ, False),
+    (2, REFUSED, None),
+    ("yes", REFUSED, None),
 ]
 MESSAGES = [
     ((NOTE,), READ, NOTE),
@@ -75,11 +75,14 @@ RESULTS = [
     ([{"type": "text", "text": "a"}], READ, "a"),
     (Said(role="assistant", content="a"), READ, "a"),
     ({"role": "tool", "content": [{"type": "text", "text": "a"}]}, READ, "a"),
-    (NOTE, NAMED, str(NOTE)),
-    (Thing(), NAMED, "Thing"),
-    ([{"type": Thing()}], NAMED, "[{'type': Thing}]"),
-    (Word.USER, NAMED, "Word.USER"),
-    (b"a", NAMED, "b'a'"),
+    (NOTE, READ, str(NOTE)),
+    (Thing(), READ, "Thing"),
+    ([{"type": Thing()}], READ, "[{'type': Thing}]"),
+    ([{"type": "text", "text": "a", "id": 7}], READ, "[{'type': 'text', 'text': 'a', 'id': 7}]"),
+    (Word.USER, READ, "Word.USER"),
+    (b"a", READ, "b'a'"),
+    (np.arange(1001), READ, str(list(range(1001)))),
+    (object(), REFUSED, None),
 ]
 NUMBERS = [
     (np.float32(0.5), READ, 0.5),
@@ -102,7 +105,7 @@ class Forms(ObjectTest):
         job["warnings"] = {"task-lost": "ignore"}  # some managers return only the value under test
         with contextlib.redirect_stderr(io.StringIO()), warnings.catch_warnings(action="ignore"):
             self.ran = play(job if "player" in keys else job | {"env": Walk}, quiet=True, **keys)
-        self.told = warnings_of(self.ran, "value-converted")
+        self.told = warnings_of(self.ran, "program-answer", "method-ignored")
         return next(iter(self.ran.episodes()))
 
     def credited(self, **keys):
@@ -111,7 +114,7 @@ class Forms(ObjectTest):
         self.played(credit=lambda rollouts: groups.append(rollouts) or [0] * len(rollouts), **keys)
         return groups[-1]
 
-    def check(self, table, meaning, named):
+    def check(self, table, meaning, named=""):
         """meaning(value) plays a job, and returns what the value has meant there. Each warning must match `named`."""
         for value, fate, want in table:
             with self.subTest(repr(value)):
@@ -152,8 +155,8 @@ class Managers(Forms):
             return len(list(self.ran.rows())) > 1
 
         table = [*FLAGS, ("False", REFUSED, None), ([False, False], REFUSED, None)]
-        self.check(table, by_trigger, "Odd.fires returned .* True or False")
-        self.check(table, by_hook, "Manager.should_compact returned .* True or False")
+        self.check(table, by_trigger)
+        self.check(table, by_hook)
 
     def test_the_flag_train_after_an_await(self):
         def trained(value):
@@ -164,7 +167,7 @@ class Managers(Forms):
 
             return any(turn.kind == "fold" for rollout in self.credited(context=compact) for turn in rollout.turns)
 
-        self.check(FLAGS, trained, r"py:\d+: c.ask: train is .* True or False")
+        self.check(FLAGS, trained)
 
     def test_the_messages_of_compact(self):
         def first_message(value):
@@ -177,7 +180,7 @@ class Managers(Forms):
             self.played(CALL, CALL, "End.", context=compact)
             return seen[-1]
 
-        self.check([*MESSAGES, ([NOTE | {"content": {}}], NAMED, NOTE | {"content": ""})], first_message, "`content`")
+        self.check([*MESSAGES, ([NOTE | {"content": {}}], REFUSED, None)], first_message)
 
     def test_a_reply_as_an_object_is_no_change(self):
         def compact(c):
@@ -201,7 +204,7 @@ class Managers(Forms):
             self.played(CALL, CALL, "End.", context=compact)
             return seen[1]["tool_calls"][0]["id"]
 
-        self.check([("a", READ, "a"), (7, READ, "7"), (Thing(), NAMED, "Thing")], written, "has the id Thing")
+        self.check([("a", READ, "a"), (7, READ, "7"), (Thing(), REFUSED, None)], written)
 
     def test_the_results_of_tools(self):
         def of_manager(value):
@@ -226,8 +229,8 @@ class Managers(Forms):
             self.played(OWN_CALL, "End.", context=compact)
             return results[-1]
 
-        self.check([*RESULTS, ([NOTE], REFUSED, None)], of_manager, "Manager.look returned .* as its result")
-        self.check([*RESULTS, ([NOTE], NAMED, str([NOTE]))], of_sub_agent, "look returned .* as its result")
+        self.check([*RESULTS, ([NOTE], REFUSED, None)], of_manager)
+        self.check([*RESULTS, ([NOTE], READ, str([NOTE]))], of_sub_agent)
 
     def test_the_attributes_of_a_manager(self):
         class Forgets(Trigger):
@@ -240,15 +243,14 @@ class Managers(Forms):
         cases = [
             ({"max_tokens": np.int64(64), "final_answer": [False], "trigger": Turns(2.0)}, None),
             ({"max_tokens": "64"}, "`max_tokens` of the manager is '64'"),
-            ({"max_tokens": 64.5}, "takes it for 64"),
-            ({"final_answer": "no"}, "`final_answer` of the manager is 'no'. focus takes it for True"),
-            ({"trigger": Turns(1.5)}, "takes its number for 1"),
+            ({"max_tokens": 64.5}, "is 64.5. Write a whole number"),
+            ({"final_answer": "no"}, "`final_answer` of the manager is 'no'. Write True or False"),
+            ({"trigger": Turns(1.5)}, "`trigger` has .* Write a whole number"),
             ({"trigger": Forgets()}, "Forgets.relieve returned None"),
         ]
         for attributes, named in cases:
-            with self.subTest(named):
+            with self.subTest(named), self.assertRaisesRegex(JobError, named) if named else contextlib.nullcontext():
                 self.played(context=type("Manager", (ContextManager,), {"compact": lambda _, c: [NOTE], **attributes}))
-                self.assertRegex("\n".join(self.told), named or "^$")
 
 
 class Searches(Forms):
@@ -260,13 +262,13 @@ class Searches(Forms):
 
             return sum(bool(rollout.turns) and not rollout.probe for rollout in self.credited(search=search)) == 2
 
-        self.check(FLAGS, trained, r"py:\d+: t.expand: train is")
+        self.check(FLAGS, trained)
 
         async def apart(t):
             await t.expand([t.root] * 2, apart="yes")
 
-        self.played(search=apart)
-        self.assertRegex(self.told[0], "t.expand: apart is 'yes'")
+        with self.assertRaisesRegex(JobError, "t.expand: apart is 'yes'"):
+            self.played(search=apart)
 
     def test_the_messages_of_a_hint(self):
         def last_of_prompt(value):
@@ -276,8 +278,8 @@ class Searches(Forms):
             messages = self.played(search=search).messages
             return {key: messages[1][key] for key in NOTE}
 
-        named = ([NOTE | {"content": Word.USER}], NAMED, NOTE | {"content": "Word.USER"})
-        self.check([*MESSAGES, named], last_of_prompt, "content is .*Word.USER.* `value`")
+        member = ([NOTE | {"content": Word.USER}], REFUSED, None)
+        self.check([*MESSAGES, member], last_of_prompt)
 
     def test_the_answer(self):
         choices = {
@@ -302,7 +304,7 @@ class Scorers(Forms):
             self.played(credit=lambda rollouts: [value for _ in rollouts])
             return max(next(self.ran.rows())["advantages"])
 
-        self.check(NUMBERS, advantage, "")
+        self.check(NUMBERS, advantage)
 
     def test_values(self):
         def node_value(value):
@@ -316,7 +318,7 @@ class Scorers(Forms):
             self.played(search=search, value=lambda nodes: [value for _ in nodes])
             return seen[-1]
 
-        self.check([*NUMBERS, ([0.5], READ, 0.5), ([0.5, 1], REFUSED, None)], node_value, "")
+        self.check([*NUMBERS, ([0.5], READ, 0.5), ([0.5, 1], REFUSED, None)], node_value)
 
 
 class Programs(Forms):
@@ -341,9 +343,10 @@ class Programs(Forms):
             (decimal.Decimal("0.5"), READ, "0.5"),
             (Word.USER, READ, "user"),
             (NOTE, NAMED, json.dumps(NOTE)),
-            (Thing(), NAMED, "Thing"),
-            ({"a": Thing()}, NAMED, '{"a": "Thing"}'),
-            ({(1, 2): 3}, NAMED, "{(1, 2): 3}"),
+            (Thing(), READ, "Thing"),
+            ({"a": Thing()}, READ, '{"a": "Thing"}'),
+            ({(1, 2): 3}, READ, "{(1, 2): 3}"),
+            (object(), NAMED, "<object object>"),
         ]
         keys = {"reward": lambda episode: 1, "warnings": {"env-reward-unused": "ignore"}}
         self.check(table, lambda value: self.returning(value, **keys).output, "program returned")
@@ -356,5 +359,7 @@ class Programs(Forms):
             ("0.5", REFUSED, None),
             ({"reward": "0.5"}, REFUSED, None),
             ((3, 5), REFUSED, None),
+            ((3, 3), REFUSED, None),
+            ({"reward": 0.25, "score": 80}, REFUSED, None),
         ]
-        self.check(table, lambda value: self.returning(value).reward, "")
+        self.check(table, lambda value: self.returning(value).reward)

@@ -77,7 +77,7 @@ type Config struct {
 	DropBy string
 	// OnlyDistill says that advantages come from the teachers alone.
 	OnlyDistill bool
-	// Verify returns an error if the user's context manager, search or estimator may have spoiled the group of a task.
+	// Verify returns an error if the user's code may have spoiled the group of a task.
 	// It can be nil, and is called from any goroutine.
 	Verify func(context.Context, rollout.Task) error
 	// Values is the value model, or nil.

@@ -236,7 +236,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		NeedsSplit:     l.needsSplit,
 		Warnings:       l.Plan.Warnings,
 		OnlyDistill:    l.Algorithm.Estimate.distill.Only,
-		Verify:         l.methods.Verify,
+		Verify:         l.verify,
 
 		ComparesHints:   method.ComparesHints(l.Algorithm.Estimate.Method),
 		CreditsMistakes: l.Algorithm.Estimate.readsMistakes(),

@@ -203,6 +203,11 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err := l.Plan.Warnings.Err(); err != nil {
 		return sum, &RefusedError{errors.Join(err, workers.Close(false))}
 	}
+	if o.Resume {
+		if err := l.restoreValues(ctx, o.Out); err != nil {
+			return sum, &OutputError{errors.Join(err, workers.Close(false))}
+		}
+	}
 	r, err := l.begin(ctx, o)
 	if err != nil {
 		return sum, &OutputError{errors.Join(err, workers.Close(false))}

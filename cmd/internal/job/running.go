@@ -40,6 +40,7 @@ type running struct {
 	constantRewards engine.ConstantRewards
 	// unreproduced has the tasks that start at the root because their solved conversation could not be replayed.
 	unreproduced map[rollout.TaskID]bool
+	stored       storedValues
 	// writeErr is an error in writing the run. Only the files in the manifest are valid then.
 	writeErr error
 }
@@ -58,6 +59,9 @@ func (r *running) Write(g engine.Group) error {
 			return err
 		}
 		g.Rows.Outcome = text
+	}
+	if err := r.storeValues(); err != nil {
+		return err
 	}
 	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
@@ -212,6 +216,9 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan stage) 
 		}
 		// The warnings and the metrics hold no rows. So a stale handle, which passes, only puts them off to the next round.
 		if err := r.live.kept.write(r.live.Claim, r.Out, r.live.Warnings(ctx)); err != nil && !stalefile.Is(err) {
+			return err
+		}
+		if err := r.storeValues(); err != nil {
 			return err
 		}
 		if r.live.Plan.Warnings.Err() != nil {

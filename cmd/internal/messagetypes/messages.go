@@ -28,6 +28,7 @@ func workerStub() stub {
 			"ProbeAnswer":       {host + "probeAnswer", goReads},
 			"StepAnswer":        {host + "stepped", goReads},
 			"PlayAnswer":        {host + "returned", goReads},
+			"CellsAnswer":       {host + "cellsAnswer", goReads},
 			"ColumnAnswer":      {host + "columnAnswer", goReads},
 			"UsedAnswer":        {host + "usedAnswer", goReads},
 			"GPUAnswer":         {host + "gpuAnswer", goReads},

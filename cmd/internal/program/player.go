@@ -335,8 +335,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 		s.Settled, err = p.verify(ctx, t)
 	case p.command != nil:
 		// A command on the host gives no reward, so the rewards of the job decide alone.
-	case (end.reward != nil || end.agents != nil) && (end.noReward == "" || !p.job.MustReward && !p.job.RewardsOutcome):
-		// A result such as [3, 5] has both a reward and noReward. It may be the model's answer, so it never counts.
+	case end.reward != nil || end.agents != nil:
 		s = p.withOwnScores(s, end)
 	case end.timedOut || end.failure != "":
 		// Without a score, the model could escape a bad reward with a reply that crashes the function.

@@ -49,7 +49,7 @@ func TestRulesDropAWarningOrMakeItAnError(t *testing.T) {
 }
 
 func TestRulesNameTheNearestCode(t *testing.T) {
-	err := notice.Rules{"reply-cot": notice.Ignore, "no-reward": "off"}.Validate()
+	err := notice.Rules{"reply-cot": notice.Ignore, "value-converted": notice.Ignore, "no-reward": "off"}.Validate()
 	assert.ErrorContains(t, err, "warnings.reply-cot: no warning has this code")
 	assert.ErrorContains(t, err, "reply-cut")
 	assert.ErrorContains(t, err, `warnings.no-reward: "off" must be`)

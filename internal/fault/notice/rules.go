@@ -22,11 +22,14 @@ const (
 // Rules are the section `warnings` of a job: actions by the names of codes.
 type Rules map[string]Action
 
+// retired has the codes that cannot occur any more. A job file that was stored with a run may name them.
+var retired = []string{"value-converted"}
+
 // Validate reports each unknown code and action.
 func (r Rules) Validate() error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(r)) {
-		if _, known := Find(name); !known {
+		if _, known := Find(name); !known && !slices.Contains(retired, name) {
 			errs = append(errs, fmt.Errorf("warnings.%s: no warning has this code (`focus help warnings` lists all)%s", name, suggest.Nearest(name, Names())))
 		}
 		if action := r[name]; action != Show && action != Ignore && action != Error {

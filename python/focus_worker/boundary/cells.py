@@ -9,8 +9,9 @@ import enum
 import fractions
 import json
 import pathlib
+import sys
 import typing
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -22,7 +23,7 @@ FLAGS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0":
 
 def typed_cell(function: str, name: str, cell: object, hint: object) -> object:
     """Returns a cell as the hint asks for it. It stays a text if the hint allows one, or if there is no hint."""
-    options = options_of(hint)
+    options = options_in(hint)
     if not isinstance(cell, str) or hint is None or any(map(allows_text, options)):
         return cell
     if not cell.strip() and type(None) in options:
@@ -34,6 +35,19 @@ def typed_cell(function: str, name: str, cell: object, hint: object) -> object:
         f"{function} asks for {name}: {getattr(hint, '__name__', hint)}, but the cell of the CSV file is {cell!r:.80}. "
         f"Correct the cell, or write `{name}: str` and convert it in the code"
     )
+
+
+def options_in(hint: object) -> list[object]:
+    """Returns the members of a union, with its base in the place of each NewType."""
+    options: list[object] = []
+    for one in options_of(hint):
+        options += options_in(one.__supertype__) if isinstance(one, typing.NewType) else [one]
+    return options
+
+
+def needs_conversion(hints: Mapping[str, object]) -> bool:
+    """Says whether the hint of some parameter allows no text."""
+    return any(not any(map(allows_text, options_in(hint))) for name, hint in hints.items() if name != "return")
 
 
 def item_hint(hint: object) -> object:
@@ -63,6 +77,8 @@ def converted(text: str, option: Any) -> object:
         return int(text.removesuffix(".0"))
     if issubclass(kind, (float, complex, decimal.Decimal, fractions.Fraction, pathlib.PurePath)) and text:
         return kind(text)
+    if issubclass(kind, getattr(sys.modules.get("uuid"), "UUID", ())):
+        return kind(text)
     if issubclass(kind, (datetime.date, datetime.time)):
         return kind.fromisoformat(text)
     try:
@@ -70,7 +86,14 @@ def converted(text: str, option: Any) -> object:
     except ValueError:
         value = ast.literal_eval(text)
     if kind in (list, tuple, set, frozenset) and isinstance(value, (list, tuple, set)):
-        return kind(value)
+        return kind(typed_items(value, typing.get_args(option)))
     if not isinstance(value, kind) or isinstance(value, str) and issubclass(kind, Collection):
         raise TypeError(kind)
     return value
+
+
+def typed_items(items: Collection[object], hints: tuple[object, ...]) -> Collection[object]:
+    """Returns the items of a cell such as ["1", "2"] as the hint list[int] asks for them."""
+    if hints[1:] not in ((), (...,)) or not hints or any(map(allows_text, options_in(hints[0]))):
+        return items
+    return [converted(item, options_in(hints[0])[0]) if isinstance(item, str) else item for item in items]

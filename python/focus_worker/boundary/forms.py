@@ -1,8 +1,7 @@
 """Reads the flags and texts that the user's code returns, each by a closed list of forms.
 
-A form outside of a list is never converted in silence. If jobs of earlier releases can have worked with it, it keeps
-Python's own conversion and `converted` names it. Otherwise `refusal` does. messages.py and results.py have the lists
-for messages and scores.
+A form outside of a list stops the job. messages.py and results.py have the lists for messages and scores, and
+readable.py writes any value as a text.
 """
 
 from __future__ import annotations
@@ -10,15 +9,15 @@ from __future__ import annotations
 import enum
 import functools
 import numbers
+import re
 import reprlib
 
 from ..runtime.blame import JobError
-from ..runtime.calls import FRAME, Unsupported
+from ..runtime.calls import FRAME
 from .values import SCALARS, native
 
-LONGEST_VALUE = 120  # characters of a value in a warning
+LONGEST_VALUE = 120  # characters of a value in an error
 MAX_NESTING = 32  # of data that `is_data` searches, because a list can contain itself
-FALSE_WORDS = ("false", "no", "0")
 FLAG_ADVICE = "Return True or False"
 
 SHORT = reprlib.Repr()
@@ -48,23 +47,23 @@ def shown(value: object) -> str:
     return f"{whole_words} ..." if whole_words else f"a long {type(value).__name__}"
 
 
-def converted(function: object, place: str, value: object, advice: str) -> None:
-    """Warns that a function has returned a form outside of its list. focus prints that once for each function and place.
-
-    place names the part of the result, such as "its observation". advice says what focus does, and what to write.
-    """
+def doubt(function: object, place: str, value: object, advice: str) -> None:
+    """Warns that a function may not mean a value as focus reads it. focus prints that once for each function and place."""
     name = name_of(function)
     warn(f"{name} returned {shown(value)} as {place}. {advice}", topic=f"{name} {place}")
 
 
 def warn(text: str, topic: str = "") -> None:
-    """Gives the warning value-converted. focus prints it once for each topic, which is the text by default."""
-    FRAME.get().setdefault("converted", {}).setdefault(topic or text, text)
+    """Warns of an environment, a reward or a program. focus prints it once for each topic, which is the text by default."""
+    FRAME.get().setdefault("doubts", {}).setdefault(topic or text, text)
 
 
-def refusal(function: object, place: str, value: object, advice: str) -> Unsupported:
-    """Returns the error for a form that cannot be read. `on_error: zero` never turns it into a score."""
-    return Unsupported(f"{name_of(function)} returned {shown(value)} as {place}. {advice}")
+def refusal(function: object, place: str, value: object, advice: str) -> JobError:
+    """Returns the error that stops the job for a form outside of its list. No `on_error` applies to it.
+
+    place names the part of the result, such as "its observation". advice says what to write.
+    """
+    return JobError(f"{name_of(function)} returned {shown(value)} as {place}. {advice}")
 
 
 def only_item(value: object) -> object:
@@ -84,34 +83,22 @@ def listed_flag(value: object) -> bool | None:
     return bool(item) if isinstance(item, int) and item in (0, 1) else None
 
 
+def condition(value: object) -> bool | None:
+    """Reads a flag, or what else a condition such as `guess and re.match(…)` gives. It returns None for any other form.
+
+    Python would take "False", [False, False] and a reward in the wrong place for true.
+    """
+    if value is None or isinstance(value, re.Match) or type(value) in (str, list, tuple, set) and not value:
+        return bool(value)
+    return listed_flag(value)
+
+
 def as_flag(function: object, place: str, value: object) -> bool:
     """Returns a flag, such as the one that ends an episode."""
-    if type(value) is bool:
-        return value
-    flag = listed_flag(value)
-    if flag is not None:
-        return flag
-    # Python takes "False" and [False, False] for true. A game with such a flag has never played more than one move.
-    is_array = hasattr(value, "ndim") and value.ndim > 0
-    if is_array or says_false(value):
-        raise unclear_flag(function, place, value, FLAG_ADVICE)
-    converted(function, place, value, f"focus takes it for {bool(value)}, as Python does. {FLAG_ADVICE}")
-    return bool(value)
-
-
-def unclear_flag(function: object, place: str, value: object, advice: str) -> JobError:
-    """Returns the error that stops the job. If only its rollout failed, the training would lack those that end so."""
-    return JobError(str(refusal(function, place, value, advice)))
-
-
-def says_false(value: object) -> bool:
-    """Says whether a text spells a false flag, or a collection of booleans has one."""
-    if isinstance(value, str):
-        return value.strip().lower() in FALSE_WORDS
-    if not isinstance(value, (list, tuple, set)):
-        return False
-    items = [only_item(item) for item in value]
-    return all(isinstance(item, bool) for item in items) and not all(items)
+    flag = value if type(value) is bool else condition(value)
+    if flag is None:
+        raise refusal(function, place, value, FLAG_ADVICE)
+    return flag
 
 
 def listed_text(value: object) -> str | None:
@@ -131,13 +118,7 @@ def is_data(value: object, depth: int = MAX_NESTING) -> bool:
     """
     # A subclass prints its name, as in np.float64(0.5) or defaultdict(<class 'int'>, {}).
     if type(value) is dict:
-        return depth > 0 and all(is_data(item, depth - 1) for item in value.values())
+        return depth > 0 and all(type(key) in SCALARS and is_data(item, depth - 1) for key, item in value.items())
     if type(value) is list or type(value) is tuple:
         return depth > 0 and all(is_data(item, depth - 1) for item in value)
     return type(value) in SCALARS
-
-
-def printed(function: object, place: str, value: object, advice: str) -> str:
-    """Returns what Python prints for a form outside of a list, and warns of that."""
-    converted(function, place, value, f"The model reads it as Python prints it. {advice}")
-    return str(value)

@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from ..runtime.calls import Unsupported
-from .forms import converted, is_data, listed_text, printed, refusal, shown
-from .pictures import MEDIA_BLOCKS, PICTURE_BLOCKS, TEXT_BLOCKS, has_picture, parts_of
-from .values import native
+from .forms import doubt, name_of, refusal, shown
+from .pictures import MEDIA_BLOCKS, PICTURE_BLOCKS, TEXT_BLOCKS, has_picture, is_record, is_text_block, parts_of
+from .readable import Reader
 
 if TYPE_CHECKING:
     from typing import TypeGuard
@@ -22,9 +22,7 @@ type Message = dict[str, object]  # a chat message as the user's code has it, wh
 ROLES = ("system", "developer", "user", "assistant", "tool")
 FIELDS = ("role", "content", "reasoning_content", "tool_calls", "tool_call_id", "name")
 BLOCKS = (*TEXT_BLOCKS, *PICTURE_BLOCKS, *MEDIA_BLOCKS)
-OBSERVATION, CONTENT, RESULT = "its observation", "the content of a message", "its result"
-OBSERVATION_ADVICE = 'Return a text, or messages such as [{"role": "user", "content": text}]'
-RESULT_ADVICE = "Return a text, such as json.dumps(value) or str(value)"
+OBSERVATION, CONTENT = "its observation", "the content of a message"
 
 
 def prompt_of(frame: Frame) -> list[Message]:
@@ -35,7 +33,7 @@ def prompt_of(frame: Frame) -> list[Message]:
 
 
 def is_blocks(content: object) -> TypeGuard[list[dict[str, Any]]]:
-    """Tells content blocks from records that have a key `type`, such as the things in a room."""
+    """Says whether the content of a message is a list of blocks. There a block can have any further keys."""
     if not isinstance(content, list) or not all(isinstance(block, dict) and "type" in block for block in content):
         return False
     return not content or any(block["type"] in BLOCKS for block in content)
@@ -52,8 +50,9 @@ def blocks_text(blocks: list[dict[str, Any]]) -> str:
     return "".join(block["text"] for block in blocks)
 
 
-def is_text_blocks(content: object) -> TypeGuard[list[dict[str, Any]]]:
-    return is_blocks(content) and all(block["type"] in TEXT_BLOCKS and "text" in block for block in content)
+def is_only_blocks(value: object) -> TypeGuard[list[dict[str, Any]]]:
+    """Tells content blocks from records that have a key `type`, such as the things in a room or the mails of an inbox."""
+    return is_blocks(value) and not any(map(is_record, value))
 
 
 def is_chat(observation: object) -> TypeGuard[list[Message]]:
@@ -104,16 +103,13 @@ def has_more(message: Any) -> bool:
     return not all(value is None or isinstance(value, (str, list, dict)) and not value for value in others)
 
 
-def content_of(function: object, observation: object) -> object:
+def content_of(observation: object, reader: Reader) -> object:
     """Returns the content of the user's message for an observation that is no message."""
-    text = listed_text(observation)
-    if text is not None:
-        return text
-    if has_picture(observation):
+    if type(observation) is str or has_picture(observation):
         return observation
-    if is_text_blocks(observation):
+    if isinstance(observation, list) and observation and all(map(is_text_block, observation)):
         return blocks_text(observation)
-    return printed(function, OBSERVATION, observation, OBSERVATION_ADVICE)
+    return reader.text(observation)
 
 
 def add_observation(function: object, messages: list[Message], observation: object) -> list[Message]:
@@ -126,71 +122,65 @@ def add_observation(function: object, messages: list[Message], observation: obje
     own = messages_in(observation)
     if own is not None:
         return [*messages, *own]
-    if is_blocks(observation) and not has_picture(observation):
+    if is_only_blocks(observation) and not has_picture(observation):
         observation = blocks_text(observation)
-    content = content_of(function, observation)
+    reader = Reader()
+    content = content_of(observation, reader)
+    reader.require(function, OBSERVATION)
     return [*messages, {"role": "user", "content": content, "joins": True}]
 
 
 def observation_for_wire(function: object, observation: object) -> Any:
     """Returns the messages that the observation of a step stands for."""
+    reader = Reader()
     if type(observation) is str:  # the usual case needs no search for pictures
-        return [{"role": "user", "content": observation}]
-    messages = [] if observation is None else messages_in(observation)
-    if messages == [] and observation is not None:  # it can mean no messages, but also an empty hand
-        text = printed(function, OBSERVATION, observation, 'For no observation, return ""')
-        return [{"role": "user", "content": text}]
-    if messages is None:
-        return for_wire(function, [{"role": "user", "content": content_of(function, observation)}])
-    check_roles(function, messages)
-    return for_wire(function, messages)
+        written = [{"role": "user", "content": observation}]
+    elif observation is None:
+        return []
+    elif messages := messages_in(observation):  # an empty list can be an empty hand
+        check_roles(function, messages)
+        written = for_wire(function, messages, reader)
+    else:
+        written = for_wire(function, [{"role": "user", "content": content_of(observation, reader)}], reader)
+    reader.report(name_of(function))
+    return written
 
 
 def check_roles(function: object, messages: list[Message]) -> None:
     """Warns if the messages of a step may be the whole conversation. A simulated user's reply has any role."""
     if len(messages) > 1 and any(role_of(message.get("role")) not in ("user", "tool") for message in messages):
         advice = "The model reads each of them as a message of the user. Return only the new messages, with that role"
-        converted(function, OBSERVATION, messages, advice)
+        doubt(function, OBSERVATION, messages, advice)
 
 
-def result_content(tool: object, result: object) -> object:
-    """Returns what the model reads of a tool's result: a text, or a value with pictures."""
+def result_content(result: object, reader: Reader) -> object:
+    """Returns what the model reads of a tool's result: a text, a value with pictures, or the content of a message."""
     if type(result) is str or has_picture(result):
         return result
-    if is_blocks(result):
+    if is_only_blocks(result):
         return blocks_text(result)
     messages = messages_in(result) or []
     # A tool that reads mail or a log can return dicts that only look like messages. TRL prints those.
     is_dict = isinstance(result[0] if messages and isinstance(result, (list, tuple)) else result, Mapping)
-    if len(messages) == 1 and (messages[0]["role"] == "tool" or not is_dict):
+    if len(messages) == 1 and (messages[0]["role"] == "tool" or not is_dict) and not has_more(messages[0]):
         return messages[0].get("content") or ""
-    if is_step(result):
-        advice = "Only `step` returns a reward and an end flag. In a tool, set self.done, and define get_reward"
-        return printed(tool, RESULT, result, advice)
-    text = listed_text(result)
-    if text is not None:
-        return text
-    if is_data(native(result)) and not any(role_of(message["role"]) in ROLES for message in messages):
-        return str(result)
-    return printed(tool, RESULT, result, RESULT_ADVICE)
+    return reader.text(result)
 
 
-def is_step(result: object) -> bool:
-    """Says whether a result is a text, a reward and a flag, as `step` returns them."""
-    if type(result) is not tuple or len(result) < 3:
-        return False
-    return isinstance(result[0], str) and type(result[1]) in (int, float) and isinstance(result[2], bool)
-
-
-def for_wire(function: object, messages: object) -> Any:
+def for_wire(function: object, messages: object, reader: Reader | None = None) -> Any:
     """Returns the messages of a function in the form that focus reads.
 
-    Call it at once, because later code of the user can change an image in them.
+    Call it at once, because later code of the user can change an image in them. Without a reader, an unreadable value
+    stops the job.
     """
     read = [one if isinstance(one, dict) else message_of(one) for one in listed(messages)]
     if None in read:
         raise refusal(function, "its messages", messages, 'Return a list such as [{"role": "user", "content": text}]')
-    return [message_for_wire(function, message) for message in read if message is not None]
+    own = reader or Reader()
+    written = [message_for_wire(function, message, own) for message in read if message is not None]
+    if not reader:
+        own.require(function, CONTENT)
+    return written
 
 
 def listed(messages: object) -> list[object]:
@@ -199,7 +189,7 @@ def listed(messages: object) -> list[object]:
     return list(messages) if isinstance(messages, (list, tuple)) else [messages]
 
 
-def message_for_wire(function: object, message: Message) -> Message:
+def message_for_wire(function: object, message: Message, reader: Reader) -> Message:
     out = {key: value for key, value in message.items() if key not in ("pictures", "parts")}
     if isinstance(out.get("role"), enum.Enum):
         out["role"] = role_of(out["role"])
@@ -209,15 +199,10 @@ def message_for_wire(function: object, message: Message) -> Message:
     if type(content) is str or content is None:
         return out
     if has_picture(content):
-        return {**out, "content": "", "parts": list(parts_of(content))}
+        return {**out, "content": "", "parts": list(parts_of(content, reader.text))}
     if is_blocks(content):
         return {**out, "content": blocks_text(content)}
-    advice = "Make it a text, or a list of content blocks"
-    if isinstance(content, list):
-        return {**out, "content": printed(function, CONTENT, content, advice)}
-    text = str.__str__(content) if isinstance(content, str) else listed_text(content)  # as JSON writes an enum
-    if text is None:
-        raise refusal(function, CONTENT, content, advice)
+    text = str.__str__(content) if isinstance(content, str) else reader.text(content)  # as JSON writes an enum
     return {**out, "content": text}
 
 

@@ -10,7 +10,7 @@ import io
 import os
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from ..runtime import clock
@@ -45,6 +45,8 @@ OPTIONS = (
     "min_pixels",
     "max_pixels",
 )
+# The APIs of OpenAI and Anthropic, and MCP, have these keys in a block of text.
+TEXT_KEYS = ("type", "text", "annotations", "citations", "logprobs", "cache_control", "meta", "_meta")
 EXIF_ORIENTATION = 0x0112
 
 
@@ -59,6 +61,25 @@ def is_block(value: object, kinds: tuple[str, ...]) -> bool:
     return isinstance(value, dict) and isinstance(value.get("type"), str) and value["type"] in kinds
 
 
+def is_text_block(value: object) -> bool:
+    """Tells a part of a message from a record such as {"id": 7, "type": "text", "text": "Hello"}."""
+    if not isinstance(value, dict) or not is_block(value, TEXT_BLOCKS) or not isinstance(value.get("text"), str):
+        return False
+    return all(item is None or key in TEXT_KEYS for key, item in value.items())
+
+
+def is_media_block(value: object) -> bool:
+    """Tells a part with a sound or a video from a record about one, such as {"type": "video", "url": …}."""
+    if not isinstance(value, dict) or not is_block(value, MEDIA_BLOCKS) or value.keys() & {"url", "path"}:
+        return False
+    return all(item is None or key in (*MEDIA_BLOCKS, *SOURCES, *OPTIONS) for key, item in value.items())
+
+
+def is_record(value: object) -> bool:
+    """Says whether a value is a dict that is no part of a message."""
+    return isinstance(value, dict) and not (is_text_block(value) or is_picture_block(value) or is_media_block(value))
+
+
 def is_picture_block(value: object) -> bool:
     """Tells a part of a message from a record about a picture, such as {"type": "image", "path": "a.png", "size": 9}."""
     if not isinstance(value, dict) or not is_block(value, PICTURE_BLOCKS):
@@ -68,9 +89,12 @@ def is_picture_block(value: object) -> bool:
 
 def has_picture(content: object) -> bool:
     """Says whether a result holds a picture, or is a list with a part that names one."""
-    return (
-        holds_picture(content, MAX_DEPTH) or isinstance(content, (list, tuple)) and any(map(is_picture_block, content))
-    )
+    if holds_picture(content, MAX_DEPTH):
+        return True
+    if not isinstance(content, (list, tuple)) or not any(map(is_picture_block, content)):
+        return False
+    # Beside {"type": "folder", "path": "a"}, the dict {"type": "image", "path": "a.png"} is a line of a listing.
+    return not any(is_record(item) and "type" in item and "text" not in item for item in content)
 
 
 def holds_picture(value: object, depth: int) -> bool:
@@ -89,24 +113,27 @@ def holds_picture(value: object, depth: int) -> bool:
     return is_picture(value)
 
 
-def parts_of(value: Any, depth: int = MAX_DEPTH) -> Iterator[Part]:
-    """Yields the texts and the pictures of a value that has some, in order. Each key of a dict gets a line."""
+def parts_of(value: Any, text: Callable[[object], str], depth: int = MAX_DEPTH) -> Iterator[Part]:
+    """Yields the texts and the pictures of a value that has some, in order. Each key of a dict gets a line.
+
+    text writes a piece without pictures.
+    """
     if is_picture(value) or is_picture_block(value):
         yield picture_part(value)
     elif isinstance(value, dict):
         for i, (key, item) in enumerate(value.items()):
             yield {"text": f"\n{key}: " if i else f"{key}: "}
-            yield from parts_of(item, depth - 1) if holds_picture(item, depth - 1) else [{"text": str(item)}]
+            yield from parts_of(item, text, depth - 1) if holds_picture(item, depth - 1) else [{"text": text(item)}]
     else:
         for item in value:
-            if is_block(item, TEXT_BLOCKS) and "text" in item:
+            if is_text_block(item):
                 yield {"text": str(item["text"])}
-            elif is_block(item, MEDIA_BLOCKS):
+            elif is_media_block(item):
                 yield {"error": f"a part has the type {item['type']}, and focus plays only text and pictures"}
             elif is_picture_block(item) or holds_picture(item, depth - 1):
-                yield from parts_of(item, depth - 1)
+                yield from parts_of(item, text, depth - 1)
             else:
-                yield {"text": str(item)}
+                yield {"text": text(item)}
 
 
 def picture_part(source: object) -> Part:

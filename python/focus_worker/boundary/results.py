@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import collections
+import enum
 import inspect
 import json
 import math
+import numbers
 import os
 import sys
 import traceback
@@ -14,8 +16,9 @@ from typing import TYPE_CHECKING, Any, Literal
 from ..runtime.blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
 from ..runtime.calls import FRAME, CPULimit, Limit, Unsupported
 from ..runtime.files import FOLDERS, short
-from .forms import converted, only_item, shown
+from .forms import only_item, refusal, shown
 from .metrics import MAX_DEPTH, metrics_of
+from .values import plain
 
 if TYPE_CHECKING:
     from ..runtime.messages import Score, StepAnswer, WorkerError
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
 # boundary.results.py when focus sends it.
 WORKER_FOLDER = sys._getframe().f_code.co_filename.rpartition("boundary")[0]
 LONGEST_TEXT = 10_000  # characters of an error or of an extra value of a reward
+SCORE_KEYS = ("score", "reward", "overall")
 to_json = json.JSONEncoder(allow_nan=False).encode
 
 
@@ -39,10 +43,17 @@ class NoScore(Exception):
         self.line = f"{short(code.co_filename)}:{code.co_firstlineno}" if code else ""
 
 
-def as_list(function: object, result: object, count: int) -> list[object]:
-    """Returns the results of a batch function as a list with one value for each sample."""
+def as_list(function: object, result: object, count: int, *, is_openrlhf: bool = False) -> list[object]:
+    """Returns the results of a batch function as a list with one value for each sample.
+
+    In OpenRLHF, the key `rewards` is trained and `scores` only filters.
+    """
     if isinstance(result, dict):
+        has_both = not is_openrlhf and {"rewards", "scores"} <= result.keys()
+        if has_both and plain(result["rewards"]) != plain(result["scores"]):
+            raise refusal(function, "its scores", result, "Each of `rewards` and `scores` can be meant. Rename one")
         result = result.get("rewards", result.get("scores", result))
+    check_meaning(function, result)
     if hasattr(result, "tolist"):
         result = result.tolist()
     if not isinstance(result, (list, tuple)):
@@ -52,27 +63,53 @@ def as_list(function: object, result: object, count: int) -> list[object]:
     return list(result)
 
 
-def split_result(function: object, value: object, key: object) -> tuple[object, dict[str, object]]:
-    """Returns the score within a result, and the rest of it by name."""
+def split_result(function: object, value: object, key: object = None) -> tuple[object, dict[str, object]]:
+    """Returns the score within a result, and the rest of it by name.
+
+    key names the score in a dict, if the job or the convention of the function does so.
+    """
     if isinstance(value, dict):
-        for name in (key, "score", "reward", "overall"):
-            if name in value:
-                return value[name], {k: v for k, v in value.items() if k != name}
-        raise NoScore(function, text_of(value), "a dict needs the key `score`")
-    if isinstance(value, tuple):
-        for field in ("reward", "score"):
-            if field in getattr(value, "_fields", ()):
-                return getattr(value, field), {}
-    if isinstance(value, (tuple, list)) and value:
-        # verl takes the first value too. A text or a dict after it explains the score, but a number could be the score.
-        if not all(isinstance(rest, (str, dict, type(None))) for rest in value[1:]):
-            converted(
-                function, "its score", value, "focus takes the first value. Return one number, or a dict with `score`"
-            )
-        return value[0], {}
-    if hasattr(value, "reward"):  # rllm
+        names = [key] if key in value else [name for name in SCORE_KEYS if name in value]
+        if not names:
+            raise NoScore(function, text_of(value), "a dict needs the key `score`")
+        for other in names[1:]:
+            if value[other] is None and value[names[0]] is not None or is_rival(value[other], value[names[0]]):
+                advice = f"Each of `{names[0]}` and `{other}` can be the reward. Rename the one that is not"
+                raise refusal(function, "its score", value, advice)
+        return value[names[0]], {k: v for k, v in value.items() if k != names[0]}
+    if hasattr(value, "reward"):  # rllm has `metadata`
         return value.reward, getattr(value, "metadata", None) or {}
+    if isinstance(value, tuple) and "score" in getattr(value, "_fields", ()):
+        return value.score, {}  # type: ignore[attr-defined]
+    if isinstance(value, (tuple, list)) and value:
+        # A text or a dict after the first value explains the score, but a number could be the score.
+        if any(is_rival(other, value[0]) for other in value[1:]):
+            advice = "Each of its numbers can be the reward. Return one number, or a dict with `score`"
+            raise refusal(function, "its score", value, advice)
+        return value[0], {}
     return value, {}
+
+
+def is_rival(other: object, score: object) -> bool:
+    """Says whether another part of a result is a number that differs from the score."""
+    number = only_item(other)
+    return isinstance(number, numbers.Number) and bool(number != only_item(score))
+
+
+def check_meaning(function: object, value: Any) -> None:
+    """Refuses a score, or an array of scores, that Python would turn into a number which its author may not mean."""
+    while isinstance(value, (list, tuple)) and len(value) == 1:
+        value = value[0]
+    masked = sys.modules.get("numpy.ma")
+    if isinstance(value, enum.Enum):
+        advice = "The value of a member can be a reward or only its position. If it is the reward, return its `value`"
+    elif getattr(getattr(value, "dtype", None), "kind", "") in ("m", "M"):
+        advice = "Its number depends on its unit. Divide it by one, such as np.timedelta64(1, 's')"
+    elif masked and isinstance(value, masked.MaskedArray) and masked.is_masked(value):
+        advice = "A masked value can mean 0 or no score. Return a number or None"
+    else:
+        return
+    raise refusal(function, "its score", value, advice)
 
 
 def split_agents(function: object, value: object) -> tuple[object, Score]:
@@ -94,6 +131,8 @@ def as_number(function: object, value: Any) -> float | None:
     """
     if value is None:
         return None
+    if type(value) is not float:
+        check_meaning(function, value)
     try:
         item = value if type(value) is float else number_in(value)
         # The text can be a judge's verdict. It can also be the model's reply, which would then choose its own reward.
@@ -118,13 +157,14 @@ def number_in(value: Any) -> Any:
 def as_score(function: object, key: Literal["reward", "outcome"], result: object, info: object = None) -> StepAnswer:
     """Returns an environment's score under a key, with its metrics and its `mistake_turn`.
 
-    result is a number, or a dict with all three.
+    result is any form of a score, and a dict can have all three.
     """
     answer: StepAnswer = {}
     if type(result) is float and (info is None or type(info) is dict and not info):  # most steps
         answer[key] = as_number(function, result)
         return answer
-    score, rest = split_result(function, result, "score") if isinstance(result, dict) else (result, {})
+    # A list can have the reward of each token or of each player.
+    score, rest = (result, {}) if isinstance(result, list) else split_result(function, result)
     answer[key] = as_number(function, score)
     answer.update(metrics_of(info, rest))
     for keys in (rest, info):

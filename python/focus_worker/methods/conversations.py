@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from ..boundary.forms import listed_text, shown, warn
+from ..boundary.forms import listed_text, shown
 from ..boundary.messages import field_of
 from ..boundary.values import native, plain
 from .forms import listed_messages
@@ -160,9 +160,7 @@ def checked_parts(content: Any) -> list[NewPart]:
         parts = [
             (part["type"], part["text"] if part["type"] == "text" else part["image_url"]["url"]) for part in content
         ]
-        if not parts and not isinstance(content, (list, tuple)):
-            warn(f"a message has {shown(content)} as its `content`. focus takes it for an empty text. Write a text")
-        if all(isinstance(value, str) for _, value in parts):
+        if (parts or isinstance(content, (list, tuple))) and all(isinstance(value, str) for _, value in parts):
             return [{"text": value} if kind == "text" else {"image_url": {"url": value}} for kind, value in parts]
     except (KeyError, TypeError):
         pass
@@ -174,8 +172,7 @@ def checked_parts(content: Any) -> list[NewPart]:
 def id_of(call: object) -> str:
     given = field_of(call, "id")
     if given and listed_text(given) is None:
-        advice = "focus takes it as Python prints it. Write a text"
-        warn(f"a tool call of a message has the id {shown(given)}. {advice}", topic="the id of a call")
+        raise BadMessage(f"has a call with the id {shown(given)}, which must be a text")
     return str(given or "")
 
 

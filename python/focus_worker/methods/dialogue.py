@@ -64,8 +64,6 @@ class Dialogue:
 
     def __init__(self, frame: Frame) -> None:
         self.call = Call(frame["limit"], Randomness(frame["seed"]))
-        # The user's code keeps this first frame as its FRAME, so each later frame must share its warnings.
-        self.converted = frame.setdefault("converted", {})
         self.task: asyncio.Future[tuple[Any, BaseException | None]] | None = None
         # This future is done when there are requests or a result to send to focus.
         self.paused: asyncio.Future[tuple[Any, BaseException | None]] | None = None
@@ -180,7 +178,6 @@ class Dialogue:
     async def resume(self, answers: list[object]) -> MethodStep:
         """Answers the last requests, and runs the method up to the next ones, or to its end."""
         self.call.frame = FRAME.get()
-        self.call.frame["converted"] = self.converted
         self.call.used, self.call.computed, self.call.began = 0.0, 0.0, clock.now()
         await asyncio.sleep(0)
         for request, answer in zip(self.sent, answers):

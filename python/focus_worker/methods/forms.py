@@ -7,37 +7,28 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ..boundary.forms import is_data, listed_flag, printed, shown, warn
-from ..boundary.messages import (
-    RESULT,
-    RESULT_ADVICE,
-    is_blocks,
-    is_text_blocks,
-    message_of,
-    result_content,
-)
-from ..boundary.pictures import has_picture
+from ..boundary.forms import condition, name_of, shown
+from ..boundary.messages import is_blocks, message_of, result_content
+from ..boundary.pictures import MAX_DEPTH, has_picture, holds_picture, is_text_block
+from ..boundary.readable import Reader
+from ..runtime.blame import JobError
 from .dialogue import line_of, user_frame
 
 # OpenAI's client has these keys in each reply. They are empty unless the reply has such a part.
 UNUSED_KEYS = ("refusal", "annotations", "audio", "function_call")
 
 
-def warn_of_argument(call: str, name: str, value: object, advice: str) -> None:
-    """Warns that the user's running line has passed a form outside of its list. call is, for example, "c.ask"."""
-    place = f"{line_of(user_frame())}: {call}: {name}"
-    warn(f"{place} is {shown(value)}. {advice}", topic=place)
+def bad_argument(call: str, name: str, value: object, advice: str) -> JobError:
+    """Returns the error for a form outside of its list that the user's running line has passed. call is like "c.ask"."""
+    return JobError(f"{line_of(user_frame())}: {call}: {name} is {shown(value)}. {advice}")
 
 
 def flag_argument(call: str, name: str, value: object) -> bool:
     """Returns an argument that is a flag, such as `train`."""
-    if type(value) is bool:
-        return value
-    flag = listed_flag(value)
-    if flag is not None:
-        return flag
-    warn_of_argument(call, name, value, f"focus takes it for {bool(value)}, as Python does. Pass True or False")
-    return bool(value)
+    flag = value if type(value) is bool else condition(value)
+    if flag is None:
+        raise bad_argument(call, name, value, "Pass True or False")
+    return flag
 
 
 def listed_messages(messages: object) -> list[object] | None:
@@ -63,15 +54,20 @@ def as_dict(message: object) -> object:
 
 def tool_text(tool: object, result: object) -> str:
     """Returns what the model reads of the result of a manager's or a sub-agent's tool."""
-    if result is None:
-        return "Done."
-    if type(result) is str:
-        return result
-    if has_picture(result):
-        return printed(tool, RESULT, result, "Only the tools of an environment can return images")
-    # An empty list and records with a key `type` are data here, and no content blocks.
-    if is_blocks(result) and not (result and is_text_blocks(result)):
-        return str(result) if is_data(result) else printed(tool, RESULT, result, RESULT_ADVICE)
-    content = result_content(tool, result)
+    reader = Reader()
+    if holds_picture(result, MAX_DEPTH):
+        text: str = reader.named(result)
+        reader.report(name_of(tool), "Only the tools of an environment can return images")
+        return text
+    text = "Done." if result is None else text_in(result, reader)
+    reader.report(name_of(tool))
+    return text
+
+
+def text_in(result: object, reader: Reader) -> str:
+    # An empty list and the blocks of pictures are data here.
+    if has_picture(result) or is_blocks(result) and not (result and all(map(is_text_block, result))):
+        return reader.text(result)
+    content = result_content(result, reader)
     # The content of a message can have any form again.
-    return content if isinstance(content, str) else tool_text(tool, content)
+    return content if isinstance(content, str) else text_in(content, reader)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ..boundary.forms import listed_text
 from ..boundary.messages import role_of
 from .dialogue import BadValue, line_of, user_frame
-from .forms import listed_messages, warn_of_argument
+from .forms import bad_argument, listed_messages
 
 if TYPE_CHECKING:
     from .messages import ExpandRequest, HintMessage, ManagerInput, ManagerResult, Write
@@ -26,7 +26,7 @@ def checked_text(text: object, what: str) -> str:
         raise bad(f"{what} has {len(text):,} characters, which is far more than a model can read: give less")
     if listed_text(text) is None:  # a member of an enum, which Python prints by its name
         call, _, name = what.partition(": ")
-        warn_of_argument(call, name, text, f"The model reads {str(text)!r:.80}. Pass its `value`")
+        raise bad_argument(call, name, text, "Pass its `value` or its `name`")
     return str(text)
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from focus_rollouts.context import IncompleteCompactionError, Reply
 from focus_rollouts.scoring import Call
 
+from ..boundary.readable import error_text
 from ..boundary.typed_tools import TypedTool
 from ..boundary.values import native
 from .dialogue import BadValue, Dialogue
@@ -125,7 +126,7 @@ class Question:
                 returned = await returned
         except Exception as error:
             if is_mistake(error):
-                return str(error)
+                return error_text(error)
             raise
         return tool_text(self.tools[call["name"]].method, returned)
 

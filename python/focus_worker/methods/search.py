@@ -6,7 +6,6 @@ import numbers
 import types
 from typing import TYPE_CHECKING, Any
 
-from ..boundary.forms import converted
 from ..boundary.results import describe
 from ..boundary.signatures import is_async
 from ..runtime.blame import JobError
@@ -105,8 +104,9 @@ class Adapter:
             return {"result": failed, "report": report()}
         # Only a node of the tree counts as the answer. `return await t.expand(…)` is a usual way to end without one.
         if returned is not None and not tree.has(returned) and not are_paths(returned):
-            advice = "focus ignores it. Return the last node of the rollout that you choose, or None"
-            converted(self.search, "its answer", returned, advice)
+            tree.warn(
+                "it has returned no node, so it has no answer. Return the last node of the rollout that you choose, or None"
+            )
         result: SearchResult = {"answer": returned.id} if tree.has(returned) else {}
         if result and not returned.done:
             tree.warn("it has returned a node that is not `done`, which is no answer. Expand that node to its end")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..adapters.rewards.base import ByPosition, Convention
+from ..boundary.cells import needs_conversion
 from ..boundary.columns import has_images, with_images
 from ..boundary.declarations import Guesses, bound_keywords
 from ..boundary.results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
@@ -92,15 +93,10 @@ class Reward:
             self.check_form(sample)
             self.check_keys(sample)
         logs = Logs(len(samples))
-        args: tuple[object, ...] = ()
-        if isinstance(self.convention, ByPosition):
-            args, kwargs = self.arguments.by_position(self.convention, samples)
-        else:
-            kwargs = self.accepted(self.arguments.by_name(samples, environments, logs, step), samples[0])
-            self.arguments.keep_defaults(self.name, kwargs, samples)
-            self.arguments.type_cells(self.name, kwargs, samples[0])
+        args, kwargs = self.arguments_for(samples, environments, logs, step)
         result = await call.run(function, *args, **kwargs)
-        results = as_list(function, result, len(samples)) if is_batch else [result]
+        is_openrlhf = self.convention_name == "openrlhf"
+        results = as_list(function, result, len(samples), is_openrlhf=is_openrlhf) if is_batch else [result]
         if is_batch and isinstance(result, dict):
             logs.add_returned(result.get("extra_logs"))
         key = self.convention.score_key()
@@ -108,6 +104,24 @@ class Reward:
             result_of(function, value, key, extra, sample)
             for value, extra, sample in zip(results, logs.extras, samples)
         ]
+
+    def arguments_for(
+        self, samples: list[Sample], environments: list[object], logs: Logs, step: int
+    ) -> tuple[tuple[object, ...], Named]:
+        """Returns the positional and the named arguments of one call."""
+        if isinstance(self.convention, ByPosition):
+            return self.arguments.by_position(self.convention, samples)
+        kwargs = self.accepted(self.arguments.by_name(samples, environments, logs, step), samples[0])
+        self.arguments.keep_defaults(self.name, kwargs, samples)
+        self.arguments.type_cells(self.name, kwargs, samples[0])
+        return (), kwargs
+
+    def check_cells(self, row: Sample) -> bool:
+        """Refuses a row of a CSV file whose cells do not fit their hints. It returns False if no hint can refuse one."""
+        if not needs_conversion(self.arguments.hints):
+            return False
+        self.arguments_for([{**row, "prompt": [], "completion": [], "ids": [], "prompt_ids": []}], [], Logs(1), 0)
+        return True
 
     async def try_form(self, call: Call, samples: list[Sample], which: str, step: int) -> FormAnswer:
         """Scores samples again, in the "same" or the "other" form. It calls nothing if the form is settled."""

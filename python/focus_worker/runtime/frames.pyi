@@ -32,6 +32,6 @@ class Frame(SentFrame, total=False):
     elsewhere: bool  # its code needs a sandbox, which this process may not make
     inspected: list[object]  # for `load`: the objects of an environment that are released at its end
     untyped: list[str]  # the warnings about tool parameters that get plain JSON against their hints
-    converted: dict[str, str]  # the warnings about forms outside of their lists, by function and place
+    doubts: dict[str, str]  # the warnings about values that the code may not mean as focus reads them, by topic
     watcher: Any  # the environments.outside.Watch that observes its code
     object: GivenObject | None  # for `load`: the caller's object, or None for a file

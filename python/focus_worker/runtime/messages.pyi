@@ -12,7 +12,8 @@ class AnswerLine(TypedDict):
     err: NotRequired[WorkerError | None]
     ran: NotRequired[float]
     blocked: NotRequired[float]
-    converted: NotRequired[Mapping[str, str] | None]
+    doubts: NotRequired[Mapping[str, str] | None]
+    values: NotRequired[Mapping[str, str] | None]
     inputs: NotRequired[Sequence[str] | None]
     services: NotRequired[Sequence[str] | None]
 
@@ -47,6 +48,10 @@ class AnswerToolCall(TypedDict):
     id: NotRequired[str]
     name: NotRequired[str]
     arguments: NotRequired[object]
+
+# env/python.cellsAnswer, which Go reads.
+class CellsAnswer(TypedDict):
+    typed: NotRequired[bool]
 
 # env/python.columnAnswer, which Go reads.
 class ColumnAnswer(TypedDict):
@@ -173,7 +178,6 @@ LoadedReward = TypedDict(
 # env/python.loadedTools, which Go reads.
 class LoadedTools(TypedDict):
     untyped: NotRequired[Sequence[str] | None]
-    converted: NotRequired[Mapping[str, str] | None]
 
 # env/python.Machine, which Go reads.
 class MachineAnswer(TypedDict):

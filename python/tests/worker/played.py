@@ -67,7 +67,7 @@ class Played(unittest.TestCase):
             frame = {"op": op, "id": 1, "fn": "f", "s": "s", "limit": 600, "seed": 1, "blocked": 0, **keys}
             FRAME.set(frame)
             answered = await operations.OPERATIONS[op](frame)
-            self.warnings += "".join(frame.get("converted", {}).values())
+            self.warnings += "".join(frame.get("doubts", {}).values())
             return answered
 
         got = self.runner.run(answer())

@@ -115,6 +115,8 @@ class FormsTest(Warned):
             ("float", "1", 1.0),
             ("bool", "FALSE", False),
             ("list[str]", "['a', 'b']", ["a", "b"]),
+            ("list[int]", '["1", 2]', [1, 2]),
+            ("__import__('typing').NewType('Id', int)", "42", 42),
             ("dict", '{"a": null}', {"a": None}),
             ("int | None", "", None),
             ("int | str", "42", "42"),

@@ -1,7 +1,7 @@
 """Sends each odd value through every entrance of environments and rewards.
 
-A value must be on the list of its entrance, or be named. If it is only named, the oracle is the conversion of release
-0.7.0, which is Python's own. python/tests/test_boundary.py has the values of NumPy, and whole jobs.
+A value must be on the list of its entrance, or be refused.
+python/tests/test_boundary.py has the values of NumPy, and whole jobs.
 """
 
 import collections
@@ -20,6 +20,7 @@ from played import Played, sample
 
 Said = dataclasses.make_dataclass("Said", ["role", "content"])
 Board = dataclasses.make_dataclass("Board", ["cells"])
+Verdict = collections.namedtuple("Verdict", "passed reward")
 Role = enum.Enum("Role", {"USER": "user"})
 BOARD = "#.#\n.P."
 MESSAGE = {"role": "user", "content": BOARD}
@@ -55,6 +56,13 @@ VALUES = {
     "record": {"text": BOARD, "image": None},
     "one record": [{"n": 1}],
     "scored record": {"score": 0.5},
+    "equal scores": {"score": 0.5, "reward": 0.5},
+    "two scores": {"score": 80, "reward": 0.5},
+    "equal numbers": (0.5, 0.5),
+    "pair": (True, 0.5),
+    "verdict": Verdict(True, 0.5),
+    "object with a reward": types.SimpleNamespace(passed=True, reward=0.5),
+    "grade": enum.IntEnum("Grade", "BAD GOOD").GOOD,
     "record with a date": {"at": datetime.date(2020, 1, 1)},
     "record with a member": {"role": Role.USER},
     "counter": collections.Counter("aa"),
@@ -105,49 +113,35 @@ def each(want, *names):
     return dict.fromkeys(names, want)
 
 
-PRINTED_NUMBERS = {
-    name: str(VALUES[name])
-    for name in ("zero", "one", "two", "float", "float of one", "huge", "nan", "fraction", "decimal")
-}
-TEXTS = {name: value for name, value in VALUES.items() if isinstance(value, str)} | PRINTED_NUMBERS
+PRINTED = {name: str(value) for name, value in VALUES.items()}
 OBJECTS = each(BOARD, "blocks", "tool message", "message object", "message objects", "message object with blocks")
-OBSERVATIONS = TEXTS | OBJECTS | each(BOARD, "message", "messages", "tuple of messages") | {"none": ""}
-FLAGS = each(True, "true", "one", "one true") | each(False, "false", "zero", "one false")
-SCORES = each(0.5, "float", "fraction", "decimal", "one number", "scored record") | {
-    "none": None,
-    "two": 2,
-    "float of one": 1,
-}
-SCORES |= {name: float(flag) for name, flag in FLAGS.items()}
+OBSERVATIONS = PRINTED | OBJECTS | each(BOARD, "message", "messages", "tuple of messages") | {"none": ""}
+OBSERVATIONS["message of an object"] = str(Board(BOARD))
+BOOLEANS = each(True, "true", "one", "one true") | each(False, "false", "zero", "one false")
+FLAGS = BOOLEANS | each(False, "none", "empty text", "empty list")
+SCORES = each(0.5, "float", "fraction", "decimal", "one number", "scored record", "equal scores", "equal numbers")
+SCORES |= each(0.5, "explained number", "verdict", "object with a reward") | {"none": None, "two": 2, "float of one": 1}
+SCORES |= {name: float(flag) for name, flag in BOOLEANS.items()}
 INFOS = {name: False for name, value in VALUES.items() if isinstance(value, dict)}
 INFOS |= each(
     False, "none", "one record", "records with types", "blocks", "messages", "tuple of messages", "message of an object"
 )
-DATA = ["none", "true", "false", "one true", "one false", "flags", "flags by player", "one number", "numbers"]
-DATA += ["explained number", "one text", "texts", "empty dict", "record", "one record", "scored record"]
-DATA += ["message with more", "player", "records with types"]
-RESULTS = TEXTS | OBJECTS | {name: str(VALUES[name]) for name in DATA} | {"empty list": ""}
 REFUSED = object()
 
-
-def first_number(value):
-    return float(value[0] if isinstance(value, (list, tuple)) else value)
-
-
-# Each entrance has the values of its list with what they mean, and the old conversion of the others.
+# Each entrance has the values of its list with what they mean.
 ENTRANCES = {
-    "first": (OBSERVATIONS | {"empty list": ""}, str),
-    "observation": (OBSERVATIONS, str),
-    "result": (RESULTS, str),
-    "done": (FLAGS, bool),
-    "truncated": (FLAGS, bool),
-    "first info": (INFOS, lambda _: False),
-    "info": (INFOS, lambda _: False),
-    "fourth": (INFOS | each(False, "false", "one false"), lambda _: False),
-    "reward": (SCORES, float),
-    "outcome": (SCORES, float),
-    "score": (SCORES | {"explained number": 0.5}, first_number),
-    "scores": (SCORES | {"explained number": 0.5}, first_number),
+    "first": OBSERVATIONS | {"empty list": ""},
+    "observation": OBSERVATIONS,
+    "result": PRINTED | OBJECTS | {"empty list": ""},
+    "done": FLAGS,
+    "truncated": FLAGS,
+    "first info": INFOS,
+    "info": each(False, *VALUES),
+    "fourth": each(False, *(name for name in VALUES if not BOOLEANS.get(name))),
+    "reward": SCORES,
+    "outcome": SCORES,
+    "score": SCORES | {"flags": 0},
+    "scores": SCORES | {"flags": 0},
 }
 
 
@@ -191,8 +185,8 @@ class Forms(Played):
         answer = self.ask("step", text="go")
         return {"observation": text_of(answer["messages"]), "reward": answer["reward"]}.get(entrance, answer["done"])
 
-    def test_a_value_is_on_the_list_or_is_named(self):
-        for entrance, (listed, old) in ENTRANCES.items():
+    def test_a_value_is_on_the_list_or_is_refused(self):
+        for entrance, listed in ENTRANCES.items():
             self.load_for(entrance)
             for name, value in VALUES.items():
                 with self.subTest(entrance, value=name):
@@ -201,20 +195,15 @@ class Forms(Played):
                         self.assertEqual((got, self.warnings), (listed[name], ""))
                         continue
                     self.assertRegex(self.warnings, r"(reset|step|look|get_reward|scores?) returned .+(\. |; )\w")
-                    if got is not REFUSED:
-                        self.assertEqual(got, old(value))
+                    self.assertIs(got, REFUSED)
 
-    def test_what_can_have_worked_is_not_refused(self):
-        worked = {
-            "score": ["numbers"],
-            "done": ["none", "two", "text", "empty text", "empty list", "one text", "record", "flags by player"],
-            "observation": [name for name in VALUES if name != "message of an object"],
-            "result": list(VALUES.keys() - {"message of an object"}),
-            "info": list(VALUES),
-        }
-        for entrance, names in worked.items():
-            self.load_for(entrance)
-            self.assertEqual([name for name in names if self.through(entrance, VALUES[name]) is REFUSED], [], entrance)
+    def test_a_convention_says_which_of_two_scores_counts(self):
+        verl = "def score(data_source, solution_str, ground_truth, extra_info): return {'reward': 0.5, 'score': 80}"
+        self.assertEqual(self.scores(verl, [sample("Yes.")]), [80])
+        source = "def score(%s): return {'rewards': [0.5], 'scores': [80]}"
+        self.assertEqual(self.scores(source % "queries, prompts, labels", [sample("Yes.")]), [0.5])
+        with self.assertRaisesRegex(JobError, "Each of `rewards` and `scores`"):
+            self.scores(source % "completions: list[str]", [sample("Yes.")])
 
     def test_a_text_is_never_a_score(self):
         for entrance in "score", "reward", "outcome":
@@ -236,7 +225,7 @@ class Forms(Played):
     def test_a_named_tuple_in_another_order_is_refused(self):
         source = "import collections\nStep = collections.namedtuple('Step', 'text done reward')\nclass Game:\n"
         source += " def reset(self): pass\n def step(self, reply): return Step('', False, 1)"
-        with self.assertRaisesRegex(Unsupported, "reads it by position"):
+        with self.assertRaisesRegex(JobError, "reads it by position"):
             self.play(source, "Game", {}, ["go"])
 
     def test_a_fourth_value_that_is_named_truncated_ends_the_episode(self):
@@ -247,10 +236,10 @@ class Forms(Played):
         source += " def step(self, reply): return Step([] if reply else 'On.', 1, False, bool(reply))"
         self.assertEqual((self.play(source, "Game", {}, ["", "end", ""])[0], self.warnings), (2, ""))
 
-    def test_a_warning_cuts_no_word_that_could_be_a_secret(self):
-        self.load_for("info")
+    def test_an_error_cuts_no_word_that_could_be_a_secret(self):
+        self.load_for("done")
         for length in range(60, 130, 7):
-            self.through("info", f"{'x' * length} key-{'7' * 40} {'y' * 5000}")
+            self.through("done", f"{'x' * length} key-{'7' * 40} {'y' * 5000}")
             self.assertIn(self.warnings.count("7"), (0, 40), length)
 
     def test_calls_in_the_first_messages_keep_their_names(self):

@@ -48,9 +48,6 @@ def play(cases: list[Case], out: str) -> list[list[Episode]]:
     done = run_job(cases, out)
     if done.returncode:
         sys.exit(f"the job {out} has failed:\n{done.stderr[-3000:]}")
-    warnings = Path(out, "warnings.json")
-    if warnings.exists() and "value-converted" in warnings.read_text():
-        sys.exit(f"the job {out} has converted a value:\n{warnings.read_text()}")
     sources = {row["rollout_id"]: info(row)["task"]["source"] for row in Run(out).rows()}
     episodes = defaultdict(list)
     for episode in Run(out).episodes():

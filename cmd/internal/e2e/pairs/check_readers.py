@@ -122,7 +122,7 @@ def check_warnings(found: Findings, run: Run, notices: list[Json]) -> None:
     found.need("warning without a code", all(codes), notices)
     found.met["standstills"] += "standstill" in codes
     found.need("warning of a reward that counts", "env-reward-unused" not in codes, notices)
-    found.need("warning of a form that is on its list", "value-converted" not in codes, notices)
+    found.need("warning of a form that is on its list", "value-unreadable" not in codes, notices)
     found.equal("repeated warnings", len({notice["text"] for notice in notices}), len(notices))
     if run.job.features["search"] in ("tree_grpo", "treepo", "arpo", "beam", "puct") and planned(run.job):
         found.equal("warnings of a biased search", codes.count("gradient-biased"), 1)

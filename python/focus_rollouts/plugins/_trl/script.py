@@ -150,7 +150,7 @@ class Script:
             )
         resets = [idle[0].reset for idle in self._generation.idle.values()]
         for text in lost_defaults([*resets, *trainer.reward_funcs], rows):
-            trainer._player.warn("value-converted", text)
+            trainer._player.warn("task-values", text)
         template = prompts.write_template(trainer, folder, self._generation.prompt(0))
         # The jobs must restart, because a job reads the chat template only at its start.
         if template != self._template:

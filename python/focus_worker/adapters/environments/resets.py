@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol
 
-from ...boundary.cells import typed_cell
+from ...boundary.cells import needs_conversion, typed_cell
 from ...boundary.columns import task_pictures, with_images
 from ...boundary.declarations import Guesses, bound_keywords
 from ...boundary.defaults import lacks
@@ -19,6 +19,7 @@ from .base import OpenAgain, packages_of
 
 if TYPE_CHECKING:
     from ...runtime.frames import Frame
+    from ...runtime.messages import Sample
 
 REFUSED_KEYWORD = re.compile(
     r"(?:(\w+)\(\) )?got (?:an unexpected keyword|multiple values for(?: keyword)?) argument '(.*?)'(?:$|\. )"
@@ -134,6 +135,18 @@ def columns_for(state: Game, frame: Frame, row: Mapping[str, object], **more: ob
             given[name] = typed_cell(f"{type(state).__name__}.reset", name, given[name], hints.get(name))
     warn_of_lost_defaults(state, signature, frame, {name for name in given if name in row and name not in more})
     return {name: with_images(name, value, texts="parts" in frame) for name, value in given.items()}
+
+
+def check_cells(kind: type, sent: Sample) -> bool:
+    """Refuses a row of a CSV file whose cells do not fit the hints of `reset`. It returns False if no hint can refuse one."""
+    reset = getattr(kind, "reset", None)
+    hints = hints_of(reset) if reset else {}
+    optional = Signature.of(reset).optional if reset else ()
+    # A column `options` can have the options of a question, which a class of Gymnasium does not get.
+    for name in sorted((hints.keys() & sent["row"].keys()) - {"options", "return", *bound_keywords(reset)}):
+        if not (lacks(sent, name) and (name in optional or name == "seed")):
+            typed_cell(f"{kind.__name__}.reset", name, sent["row"][name], hints[name])
+    return needs_conversion(hints)
 
 
 def warn_of_lost_defaults(state: Game, signature: Signature, frame: Frame, columns: set[str]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ...boundary.forms import as_flag, converted, only_item, refusal, unclear_flag
+from ...boundary.forms import as_flag, listed_flag, only_item, refusal
 from ...boundary.messages import messages_in
 from ...boundary.pictures import has_picture
 from ...boundary.results import text_of
@@ -29,20 +29,20 @@ def read_step(step: object, result: object) -> Step:
         )
     if "reward" in getattr(result, "_fields", ())[2:]:
         raise refusal(step, "its result", result, f"focus reads it by position. Use the order {FIVE_VALUES}")
+    if len(result) > 5:
+        raise refusal(step, "its result", result, f"It has too many values. Return {FIVE_VALUES}")
     observation, reward, *flags = result
     info = flags.pop() if len(flags) > 1 else None
     done = any([as_flag(step, "an end flag", flag) for flag in flags])  # noqa: C419 - each flag must be read
-    if len(result) > 5:
-        converted(step, "its result", result, f"focus takes the further values for end flags. Return {FIVE_VALUES}")
     if info is None or type(info) is dict:
         return Step(observation, reward, done, info)
-    truncated = only_item(info)
-    if len(result) > 4 or not isinstance(truncated, bool):
-        return Step(observation, reward, done, info_of(step, info))
+    truncated = listed_flag(info)
+    if len(result) > 4 or truncated is None:
+        return Step(observation, reward, done, only_item(info))  # only a dict has metrics
     # It can also say that the move was valid. Either guess would give one kind of game wrong rewards.
     if truncated and not done and not names_truncated(step, result):
         advice = f"If it ends the episode, return {FIVE_VALUES}. If not, put it into a dict"
-        raise unclear_flag(step, "its fourth value", info, advice)
+        raise refusal(step, "its fourth value", info, advice)
     return Step(observation, reward, done or truncated, None)
 
 
@@ -59,18 +59,9 @@ def read_reset(reset: object, result: object) -> tuple[object, object]:
     # ("Look:", image) has no info, so all of it is the observation.
     if has_picture(result) and result[-1] is not None and not isinstance(result[-1], dict):
         return result, None
-    if len(result) > 2:
-        converted(reset, "its result", result, "The model reads only the first value. Return an observation and a dict")
-    return result[0], info_of(reset, result[-1]) if len(result) > 1 else None
-
-
-def info_of(function: object, info: object) -> object:
-    """Reads a dict, also alone in a list, or None."""
-    item = only_item(info)
-    if item is None or isinstance(item, Mapping):
-        return item
-    advice = (
-        "focus ignores it. Return a dict, whose numbers become metrics. `focus help environments` says where tools go"
-    )
-    converted(function, "`info`", info, advice)
-    return None
+    info = only_item(result[1]) if len(result) > 1 else None
+    # The model would not read the further values, although (x, y) can be its position.
+    if len(result) > 2 or not (info is None or isinstance(info, Mapping)):
+        advice = "Return an observation, or an observation and a dict. `focus help environments` says where tools go"
+        raise refusal(reset, "its result", result, advice)
+    return result[0], info

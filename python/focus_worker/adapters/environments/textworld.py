@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from ...boundary.forms import converted
+from ...boundary.forms import doubt
 from ...boundary.results import as_number
 
 SCORE = "_focus_score"  # an attribute of TextWorld's object, so that a copy of the game has it too
@@ -77,7 +77,7 @@ class RunningScore:
             return gain
         # An override may have taken the differences already, so only its author knows what is right.
         if self.overrides or self.keeps_rising(game, returned):
-            converted(game.step, "its reward", returned, ADVICE)
+            doubt(game.step, "its reward", returned, ADVICE)
         return returned
 
     def keeps_rising(self, game: object, reward: object) -> bool:

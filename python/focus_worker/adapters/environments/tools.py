@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import functools
+import inspect
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ...boundary.forms import listed_flag, shown
+from ...boundary.forms import is_data, listed_flag, shown
 from ...boundary.members import Form, Method, check_usable, methods_of
 from ...boundary.messages import for_wire, result_content
 from ...boundary.metrics import metrics_of
+from ...boundary.pictures import has_picture
 from ...boundary.pydantic_types import BadArgument
+from ...boundary.readable import Reader, error_text, items_of
 from ...boundary.results import as_score, describe, mistake_of, split_mistake
 from ...boundary.tool_objects import ToolObject, content_of_result, is_tool_result, marks_of_result
 from ...boundary.tools import self_names
@@ -84,12 +87,12 @@ class WithTools(Environment):
             if is_tool_result(returned):
                 returned, marks = content_of_result(returned), marks_of_result(returned)
             result, blamed = split_mistake(returned)
-            answer: StepAnswer = {**tool_result(name, result), **blamed, **marks}
+            answer: StepAnswer = {**await self.read(call, name, result), **blamed, **marks}
         except BadArgument as error:
-            return {**tool_result(name, {"error": str(error)}), "refused": True}
+            return {**tool_result(name, {"error": error_text(error)}), "refused": True}
         except (Exception, SystemExit) as error:  # TRL shows the message to the model, and the episode goes on
             # A tool can run code of the model. If sys.exit() cost the reward, the model could escape a bad one with it.
-            message = f"SystemExit: {error.code}" if isinstance(error, SystemExit) else str(error)
+            message = f"SystemExit: {error.code}" if isinstance(error, SystemExit) else error_text(error)
             broke = describe(error)
             if broke["kind"] in ("short", "job"):
                 raise
@@ -115,6 +118,17 @@ class WithTools(Environment):
             )
         return answer
 
+    async def read(self, call: Call, name: str, result: object) -> StepAnswer:
+        """Returns the answer with what the model reads of a tool's result."""
+        reader = Reader()
+        if inspect.isasyncgen(result):
+            result = await call.run(items_of, result)
+        # A generator or a cursor runs code of the user, which needs its time limit and its thread.
+        is_plain = is_data(result) or has_picture(result)
+        answer = tool_result(name, result, reader) if is_plain else await call.run(tool_result, name, result, reader)
+        reader.report(f"{self.kind.__name__}.{name}")
+        return answer
+
     def run_tool(self, call: Call, state: Any, name: str, arguments: dict[str, object]) -> Any:
         """Returns the awaitable result of a tool."""
         described = call.frame.get("described", self.described)
@@ -134,7 +148,7 @@ class WithTools(Environment):
         return as_score(state.get_reward, "outcome", result)
 
 
-def tool_result(name: str, result: object) -> StepAnswer:
-    tool = f"the tool {name}"
-    message = {"role": "tool", "name": name, "content": result_content(tool, result)}
-    return {"messages": for_wire(tool, [message]), "done": False}
+def tool_result(name: str, result: object, reader: Reader | None = None) -> StepAnswer:
+    reader = reader or Reader()
+    message = {"role": "tool", "name": name, "content": result_content(result, reader)}
+    return {"messages": for_wire(f"the tool {name}", [message], reader), "done": False}

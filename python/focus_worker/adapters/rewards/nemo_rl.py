@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from ...boundary.cells import typed_cell
+from ...boundary.forms import name_of
+from ...boundary.hints import hints_of
 from ...boundary.reward_texts import Named
 from .base import ByPosition
 
@@ -19,4 +22,8 @@ class NemoRL(ByPosition):
         self, samples: list[Sample], asked: Named, of_program: Callable[[Sample], Named]
     ) -> tuple[tuple[object, ...], Named]:
         sample = samples[0]
-        return (sample["truth"], sample["text"]), self.with_later_parameters(of_program(sample), asked)
+        truth: object = sample["truth"]
+        if sample.get("cells") and self.names:
+            function, name = self.code.function, self.names[0]
+            truth = typed_cell(name_of(function), name, truth, hints_of(function).get(name))
+        return (truth, sample["text"]), self.with_later_parameters(of_program(sample), asked)

@@ -22,6 +22,9 @@ class Verl(Convention):
     def truth_parameters(self) -> list[str]:
         return []  # verl passes the ground truth only as `ground_truth`
 
+    def score_key(self) -> object:
+        return super().score_key() or "score"  # verl only logs the other keys
+
     def text_kind(self, parts: list[str]) -> str:
         return "text" if "text" in parts else ""
 

@@ -19,6 +19,7 @@ from focus_rollouts.context._built_in import BuiltIn
 from focus_rollouts.scoring import _SCORER
 
 from ...boundary.messages import is_chat
+from ...boundary.readable import error_text
 from ...boundary.results import describe
 from ...boundary.signatures import is_async
 from ...boundary.typed_tools import TypedTool
@@ -235,11 +236,11 @@ def as_result(call: ManagerCall, error: Exception) -> ManagerResult:
     """
     in_tool = "tool" in call.given
     if in_tool and is_mistake(error):
-        return {"text": str(error), "refused": True}
+        return {"text": error_text(error), "refused": True}
     if isinstance(error, UnusableNotes):
-        return {"text": str(error), "refused": True, "built_in_failed": True}
+        return {"text": error_text(error), "refused": True, "built_in_failed": True}
     if not in_tool and isinstance(error, IncompleteCompactionError):
-        return {"text": str(error), "refused": True, "truncated": isinstance(error, NoRoom)}
+        return {"text": error_text(error), "refused": True, "truncated": isinstance(error, NoRoom)}
     # A rehearsal makes up the messages. `json.loads(result)` fails on such a text and perhaps never on a real one, so an
     # error refuses the job only if the made-up input cannot be its cause.
     is_sure = (

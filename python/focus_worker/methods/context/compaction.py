@@ -16,7 +16,7 @@ from ...boundary.values import StoredState, read_state
 from ...runtime.calls import Unsupported
 from ..conversations import BadMessage, Conversation, copy_of
 from ..dialogue import BadValue, Dialogue, line_of, user_frame
-from ..forms import flag_argument, warn_of_argument
+from ..forms import bad_argument, flag_argument
 from ..given_text import Writes
 from ..loading import code_object, definition_of
 from ..questions import Question, as_reply
@@ -93,7 +93,7 @@ class Given(Compaction):
         described = call.describe(messages, "c.ask", lambda: line)
         call.has_read = True
         if model is not None and listed_text(model) is None:
-            warn_of_argument("c.ask", "model", model, "Pass a name of context.models, or None for the policy")
+            raise bad_argument("c.ask", "model", model, "Pass a name of context.models, or None for the policy")
         request: QuestionRequest = {
             "messages": described,
             "max_tokens": max_tokens,

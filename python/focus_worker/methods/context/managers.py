@@ -16,7 +16,7 @@ from focus_rollouts.context import (
 )
 from focus_rollouts.context._built_in import added_names
 
-from ...boundary.forms import converted, listed_flag, shown, warn
+from ...boundary.forms import condition, refusal, shown
 from ...boundary.members import Form, check_usable, listed_tools, methods_of
 from ...boundary.records import is_enum
 from ...boundary.signatures import is_async
@@ -71,7 +71,7 @@ def keys_of(trigger: Trigger) -> BuiltInTrigger | None:
         raise Unsupported(f"`trigger` has {trigger}, whose number must be at least 1")
     # A fraction such as 0.8 * 8192 is exact for tokens: a prompt is longer than it if it is longer than its whole part.
     if isinstance(number, bool) or type(trigger) is Turns and number != int(number):
-        warn(f"`trigger` has {trigger}. focus takes its number for {int(number)}. Write a whole number")
+        raise Unsupported(f"`trigger` has {trigger}. Write a whole number")
     return {"tokens": int(number)} if type(trigger) is PromptTokens else {"turns": int(number)}
 
 
@@ -80,7 +80,7 @@ def relieved(own: AnyOf, state: object) -> object:
     for trigger in own.triggers:
         before, state = state, trigger.relieve(state)
         if state is None and before is not None:
-            converted(trigger.relieve, "the state", state, "c.state is None from then on. Return the state")
+            raise refusal(trigger.relieve, "the state", state, "c.state would be lost. Return the state")
     return state
 
 
@@ -105,16 +105,16 @@ def token_limit(manager: ContextManager) -> int:
     given = native(manager.max_tokens)
     limit = int(given or 0)
     if given is not None and (isinstance(given, bool) or given != limit):
-        warn(f"`max_tokens` of the manager is {shown(given)}. focus takes it for {limit or None}. Write a whole number")
+        raise Unsupported(f"`max_tokens` of the manager is {shown(given)}. Write a whole number")
     return limit
 
 
 def wants_final_answer(manager: ContextManager) -> bool:
     given = manager.final_answer
-    flag = listed_flag(given)
+    flag = condition(given)
     if flag is None:
-        warn(f"`final_answer` of the manager is {shown(given)}. focus takes it for {bool(given)}. Write True or False")
-    return bool(given) if flag is None else flag
+        raise Unsupported(f"`final_answer` of the manager is {shown(given)}. Write True or False")
+    return flag
 
 
 def tool_names(kind: type) -> list[str]:
