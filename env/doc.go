@@ -22,12 +22,13 @@
 //
 // Give the environment to [focus/agent.Config], alone or in a [focus/cmd.Job]. A tool that
 // changes the state or ends the episode returns an [Effect]. For a game in plain text, set
-// [ToolConfig].Reply. For anything else, implement [Env]. The task families that come with
+// [ToolConfig].Reply. For tools that differ by task or change in a step, set
+// [ToolConfig].Offer. For anything else, implement [Env]. The task families that come with
 // focus are subpackages.
 //
 // # Rules
 //
-//  1. The same task gives an equal session and the same first messages.
+//  1. The same task gives an equal session, and the same first messages and tools.
 //  2. A step never changes the state that it gets. It may change the workspace,
 //     and a session that is kept elsewhere ([Abilities].Fork). Forks do not see
 //     each other's changes.
@@ -40,8 +41,9 @@
 //  5. Each call of a turn gets one observation, in call order, even when calls
 //     run at the same time. A call that may change something runs alone. A step that ends
 //     the episode can leave out its observations.
-//  6. A handler gets only arguments that the tool's JSON schema allows. Nothing
-//     of an invalid action runs.
+//  6. A handler gets only arguments that the tool's JSON schema allows, unless
+//     it is [Tool].Unchecked. Nothing of an invalid action runs, nor a tool that
+//     its turn does not offer.
 //  7. Observations are valid UTF-8 and of limited length. The same failure
 //     always has the same text.
 //  8. A call that panics or takes too long does not change the state. If its

@@ -3,6 +3,7 @@ package env_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -15,6 +16,26 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// In this environment the task decides on the second tool, and each use of it brings the next one.
+func TestConformanceWithChangingTools(t *testing.T) {
+	door := func(n int64) env.Tool[int64] {
+		return env.NewTool(fmt.Sprint("open_", n), "Open a door.", func(_ context.Context, c env.Call[int64], _ struct{}) (env.Effect[int64], error) {
+			return env.Effect[int64]{State: c.State + 1, Result: "open", Done: c.State == 6}, nil
+		})
+	}
+	look := env.NewTool("look", "Look around.", func(context.Context, env.Call[int64], struct{}) (string, error) { return "a door", nil })
+	e, err := env.NewToolEnv(env.ToolConfig[int64]{
+		Tools: []env.Tool[int64]{look},
+		Offer: func(n int64) []env.Tool[int64] { return []env.Tool[int64]{look, door(n)} },
+		Open: func(_ context.Context, task rollout.Task) (int64, []rollout.Message, error) {
+			return task.Seed, []rollout.Message{rollout.User("Get out.")}, nil
+		},
+	})
+	require.NoError(t, err)
+	script := []rollout.Action{calls("look", `{}`), calls("open_4", `{}`), calls("open_5", `{}`), calls("open_6", `{}`)}
+	envtest.Run(t, func(*testing.T) env.Env { return e }, envtest.Case{Task: rollout.Task{ID: "t", Seed: 4}, Script: script})
+}
 
 func TestConformance(t *testing.T) {
 	memory, err := env.MemoryWorkspaces(env.MemoryConfig{})

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"slices"
@@ -73,6 +74,8 @@ type step struct {
 	Label string
 	// Rewrites are the folds after this turn. Only the first turn can have RewritesBefore.
 	Rewrites, RewritesBefore []dataset.RewriteInfo
+	// NewTools names the tools of the turn, if the environment has just changed them.
+	NewTools string
 	// GoesOn says that the turn is a segment, and the next one continues its reply.
 	GoesOn bool
 	// Resumes says that the turn continues the reply of an earlier row. ResumesFrom is then its decoded prompt.
@@ -174,6 +177,7 @@ func (c talk) steps(rows []*dataset.Sample) []step {
 	var out []step
 	all := c.foldedRowsOf(inPageOrder(rows))
 	numbers := turnNumbers(all.rows)
+	toolChanges := 0
 	for i, s := range all.rows {
 		if len(s.Info.Turns) == 0 {
 			continue
@@ -185,11 +189,24 @@ func (c talk) steps(rows []*dataset.Sample) []step {
 			own[k].complete = func(st *step) { c.complete(st, all, i, k) }
 		}
 		addRewrites(own, all.rewrites[i])
+		if v := s.Info.Volatile; s.Kind == dataset.KindTask && v != nil && v.ToolChanges > toolChanges {
+			toolChanges = v.ToolChanges
+			own[0].NewTools = toolNamesOf(s)
+		}
 		out = append(out, own...)
 	}
 	slices.SortFunc(out, func(a, b step) int { return a.Number - b.Number })
 	showResultsAfterSubAgents(out)
 	return out
+}
+
+// toolNamesOf lists the tools of a row.
+func toolNamesOf(s *dataset.Sample) string {
+	var names []string
+	for _, name := range gjson.GetBytes(s.Tools, "#.function.name").Array() {
+		names = append(names, name.Str)
+	}
+	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
 // readRow is a row with its messages. asked has the position of each turn's reply, or -1.

@@ -7,7 +7,7 @@ import model
 import tokens
 from findings import Findings
 from jobs import Job
-from rollouts import FINAL_REQUEST, Reply, Rollout, Turn
+from rollouts import FINAL_REQUEST, Reply, Rollout, Turn, rewrites_before
 from user import plans
 
 PLACEHOLDER = "[old output removed]"
@@ -58,7 +58,7 @@ def paid_steps(rollout: Rollout) -> int:
     """A fold costs a step, however many turns it has. So does a cut by keep_recent. Masking is free."""
     paid = 0 if rollout.fold_keys.get("no_step") else rollout.given_folds + len(rollout.folds)
     if "keep_recent" in rollout.managers and not rollout.managers["keep_recent"]["no_step"]:
-        paid += max(rollout.last["span_context_version"])
+        paid += rewrites_before(rollout.last)
     return paid
 
 
@@ -76,7 +76,7 @@ def check_steps(found: Findings, job: Job, rollout: Rollout, paid: int) -> None:
     """A reply costs a step. paid counts those of the managers."""
     replies = [reply for reply in rollout.task_replies if not reply.asked_to_finish]
     steps = rollout.given + len(rollout.turns) if rollout.segments_are_steps else len(replies)
-    rewrites = max(rollout.last["span_context_version"])
+    rewrites = rewrites_before(rollout.last)
     final_answers = len(rollout.task_replies) - len(replies)
     found.need("final answers", final_answers <= may_ask_for_answer(job, rollout))
     # A full context is compacted for the final answer too, and for the last step that can score.

@@ -128,6 +128,8 @@ def check_sequence(found: Findings, job: Job, rollout: Rollout, got: Json, seque
     # The tools of a manager belong to the context.
     task = re.sub(r'\n\{.*"name": "(drop_messages|summarise_messages|store|recall|stored|pin)".*\}', "", task)
     task = task.removeprefix(f"{tokens.START}system\nTools:{tokens.END}\n")
+    # Given turns may have changed the tools, and the episode begins before them.
+    task = re.sub(game.DESCRIPTION, lambda text: text[0][:-1] + "0", task)
     found.equal("episode prompt_ids", tokens.decode(got["prompt_ids"]), f"{task}!{tokens.END}\n{tokens.REPLY}{opening}")
 
 

@@ -8,8 +8,8 @@ import check_questions
 import tokens
 from findings import Findings
 from jobs import Job
-from rollouts import FINAL_REQUEST, NO_STEPS, Reply, Rollout, Turn
-from user import plans
+from rollouts import FINAL_REQUEST, NO_STEPS, Reply, Rollout, Turn, tool_changes
+from user import game, plans
 
 CALL = re.compile(r"<tool_call>\n.*}}\n</tool_call>")
 
@@ -324,10 +324,12 @@ class Branch:
         """before is the turn from which the question goes on."""
         found = self.found
         if plan.live and turn.prompt.count("Write the notes") == 1:
-            tools = next((other for other in self.rollout.turns if not other.fold), turn).prompt.partition(
-                tokens.START + "user"
-            )[0]
-            found.equal("tools of a question", turn.prompt.partition(tokens.START + "user")[0], tools)
+            tools = next((other for other in self.rollout.turns if not other.fold), turn).header
+            if self.job.features["offers"] == "changing":
+                tools = re.sub(game.DESCRIPTION, lambda text: f"{text[0][:-1]}{tool_changes(turn.row)}", tools)
+            found.equal("tools of a question", turn.header, tools)
+            if before and before.header != tools:
+                before = None  # the old ids show another tool
         if not plan.live:
             found.need("tools of a question", "Tools:" not in turn.prompt)
         if before:

@@ -71,6 +71,8 @@ VALUES = {
     "step_text": ["answer", "reply"],
     # With objects, `step` returns message objects and lists of one value, and a class with tools gives their schemas.
     "forms": ["plain", "objects"],
+    # The class with tools takes them from the row of its task, or its `schemas` also change after the second move.
+    "offers": ["fixed", "by_task", "changing"],
     # With reset, the rows have no prompt: the environment writes it, after tasks.system.
     "opening": ["row", "reset"],
     # With template, the job describes the model's replies in policy.response_template.
@@ -106,6 +108,7 @@ REFUSED = {
     *between("value=python", "pictures=yes"),
 }
 BACKGROUND = "background=yes,masked"
+OFFERS = "offers=by_task,changing"
 # In these pairs one value would do nothing. Without them, it meets the other features in jobs where it acts.
 IDLE = {
     *between(
@@ -123,6 +126,8 @@ IDLE = {
     *between("branching=replay", "env=single,program,agents"),
     *between("step_text=reply", "env=single,tools,program,agents"),
     *between("forms=objects", "env=single,program,agents,step_raises,step_zero"),
+    *between(OFFERS, "env=step,single,program,agents,step_raises,step_zero"),
+    *between(OFFERS, "forms=objects"),
     *between("opening=reset", "env=single,program,agents"),
     # These are parts of a row's prompt, or bring one.
     *between("opening=reset", "prefill=yes"),
@@ -131,6 +136,8 @@ IDLE = {
     # The template writes a given reply anew, so the checksum of the game would turn down a success with a cut reply.
     *between("step_text=reply", "start=own"),
     # These follow from the pairs above.
+    *between(OFFERS, "segments=steps"),
+    *between(OFFERS, "step_text=reply"),
     *between("in_place=yes,guided", "env=program,agents"),
     *between("no_step=yes", "env=program,agents"),
     *between("subclass=yes", "env=program,agents"),
@@ -152,6 +159,8 @@ ACCEPTED = {
 } - LEFT_OUT
 # Each of these pairs would need a job of its own, and has a close relative. Only `.ci/run all` insists on them.
 OPTIONAL = {
+    *between("offers=by_task", "search=" + ",".join(VALUES["search"])),
+    *between("offers=by_task", "credit=" + ",".join(VALUES["credit"])),
     *between("search=pilot,until_spread", "context=python"),
     *between("search=until_spread,arpo,until_solved", "credit=python"),
     *between("search=python,roulette", "context=prefix_summary,mask_observations"),

@@ -150,6 +150,8 @@ def task(f: Features, source: str, env: str, luck: int, folder: Path) -> Json:
         "stops": f["stop"] == "yes",
         "outages": str(folder / OUTAGES) if f["outages"] == "yes" else "",
     }
+    if env == "tools" and f["offers"] == "by_task":
+        row["tools"] = [game.tool(row["id"], changes=0)]
     if f["prefill"] == "yes":
         row["prompt"].append({"role": "assistant", "content": prefill(f)})
     if f["rows"] != "plain":
@@ -248,6 +250,8 @@ def source_keys(f: Features, source: str, env: str, context: Managers) -> Json:
         keys["env"] = section | {"text": "reply"}
     if env == "tools":
         keys["env"] = {"path": "forms.py", "name": "Described"} if f["forms"] == "objects" else "tools.py"
+    if env == "tools" and f["offers"] != "fixed":
+        keys["env"] = {"path": "offers.py", "name": "ByTask" if f["offers"] == "by_task" else "Changing"}
     if "env" in keys and f["branching"] == "replay":
         section = keys["env"] if isinstance(keys["env"], dict) else {"path": keys["env"]}
         keys["env"] = section | {"branching": "replay"}

@@ -11,9 +11,10 @@ import check_search
 import check_segments
 import check_starts
 import check_tokens
+import check_tools
 import replay
 from findings import Findings
-from rollouts import Run
+from rollouts import Run, rewrites_before
 from server import Sampled
 
 
@@ -27,12 +28,13 @@ def check_rollouts(found: Findings, run: Run, record: list[Sampled]) -> None:
         if rollout.replies:
             check_hints.check_rollout(found.at(rollout.place), run.job, rollout)
             check_segments.check_rollout(found.at(rollout.place), run.job, rollout)
+            check_tools.check_rollout(found.at(rollout.place), run.job, rollout)
             check_prompts = check_manager.check_rollout if "python" in rollout.managers else check_context.check_rollout
             check_prompts(found.at(rollout.place), run.job, rollout)
         if rollout.reward is not None and not rollout.broke and not rollout.stopped:
             check_episode.check_rollout(found.at(rollout.place), run.job, rollout)
         found.met["rollouts"] += 1
-        if any(any(row["span_context_version"]) for row in rollout.rows):
+        if any(map(rewrites_before, rollout.rows)):
             found.met["rewritten by " + run.job.features["context"]] += 1
     check_tokens.check_trained_once(found, run)
 

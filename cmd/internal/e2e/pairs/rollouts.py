@@ -21,6 +21,15 @@ FINAL_REQUEST = "No steps are left. Reply with your final answer now, in words a
 NO_STEPS = "Not run: no steps are left."
 
 
+def tool_changes(row: Json) -> int:
+    """Counts the context versions before a row that are no rewrites. check_tools proves the number."""
+    return int(row["info"].get("volatile", {}).get("tool_changes", 0))
+
+
+def rewrites_before(row: Json) -> int:
+    return int(max(row["span_context_version"])) - tool_changes(row)
+
+
 @dataclass(eq=False)
 class Turn:
     """The sampled tokens of a reply, a segment or a fold, in one row."""
@@ -64,7 +73,14 @@ class Turn:
 
     @property
     def context_version(self) -> int:
-        return int(self.row["span_context_version"][bisect(self.row["span_start"], self.span.start) - 1])
+        """Counts the rewrites before the turn, without the changes of tools."""
+        version = self.row["span_context_version"][bisect(self.row["span_start"], self.span.start) - 1]
+        return int(version) - tool_changes(self.row)
+
+    @property
+    def header(self) -> str:
+        """The messages before the task, which have the tools."""
+        return self.prompt.partition(tokens.START + "user")[0]
 
     @property
     def sampled(self) -> str:

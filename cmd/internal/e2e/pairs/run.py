@@ -106,7 +106,9 @@ EVENTS = [
     "texts appended to a reply",
     "texts written into a reply",
     "trained side questions",
+    "turns after a change of tools",
     "turns masked by Python",
+    "turns with the tools of a task",
     "untrained questions",
     "values from Python",
 ]

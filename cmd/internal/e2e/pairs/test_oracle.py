@@ -201,6 +201,10 @@ LIST_DAMAGES = [
 ]
 BACKGROUND_DAMAGES = [("neither summarised nor kept", shown(r"seen(?= \w{8} left 2)"))]
 REQUEST_DAMAGES = [("open request is lost", shown(r"seen(?= \w{8} left)"))]
+TOOL_DAMAGES = [
+    ("tools of a turn", shown(r"(?<=Go\d\d):1")),
+    ("tools of a row", each_row("tools", lambda text: text and text.replace(":1", ":0"))),
+]
 GUIDED_DAMAGES = [("first words", shown("so far"))]
 STEP_DAMAGES = [
     ("seeds", lambda rows, job: job.features.update(seeds="no")),
@@ -394,6 +398,11 @@ class ListTest(PlayedJob):
 class GuidedTest(ListTest):
     job_features = features.PLAIN | {"env": "tools", "context": "summarize", "in_place": "guided", "think": "open"}
     damages = GUIDED_DAMAGES
+
+
+class ChangingToolsTest(ListTest):
+    job_features = features.PLAIN | {"env": "tools", "offers": "changing", "context": "keep_recent"}
+    damages = TOOL_DAMAGES
 
 
 class BackgroundTest(ListTest):

@@ -4,9 +4,11 @@ import base64
 import re
 import struct
 import zlib
+from typing import Any
 
 MOVES = 4
 BUG = "a bug in the game"
+DESCRIPTION = r"Go\d\d:\d"  # it is as long as the usual one, so that the same limits are reached
 
 
 def png(width: int, shade: int) -> bytes:
@@ -31,6 +33,18 @@ def url(picture: bytes) -> str:
 def parts(text: str, picture: bytes) -> list[dict[str, object]]:
     """Returns an observation as the content of a chat message."""
     return [{"type": "text", "text": text}, {"type": "image_url", "image_url": {"url": url(picture)}}]
+
+
+def changes_after(moves: int) -> int:
+    """Counts how often the tool of user/offers.py has changed."""
+    return int(moves >= MOVES // 2)
+
+
+def tool(task: str, *, changes: int) -> dict[str, Any]:
+    """Describes the tool `move` in words that differ by task and by change."""
+    parameters = {"type": "object", "properties": {"value": {"type": "integer"}}, "required": ["value"]}
+    description = f"Go{int(task.rpartition('-')[2]):02}:{changes}"
+    return {"type": "function", "function": {"name": "move", "description": description, "parameters": parameters}}
 
 
 def good(text: str) -> bool:
