@@ -25,7 +25,7 @@ python_of() {
 	# The stages put these on each other's path, so they need the same Python.
 	train | peft | notebook | trainer-sources | verl-* | skyrl | engines | sglang | tinker-skyrl) conda_python "$trainers_python" ;;
 	trl-newest) conda_python "$newest_python" ;;
-	trl-oldest) conda_python "$oldest_python" ;;
+	trl-oldest | pyarrow-oldest) conda_python "$oldest_python" ;;
 	*) command -v python3 ;;
 	esac
 }

@@ -71,6 +71,11 @@ class ReleasesTest(unittest.TestCase):
             pins = (REPOSITORY / "examples/train/requirements.txt").read_text()
             self.assertIn(f"{library.name}=={major}.{minor}.", pins)
 
+    def test_ci_has_the_oldest_pyarrow(self):
+        [major] = re.findall(r"(?m)^pyarrow==(\d+)\.0\.0$", (REPOSITORY / ".ci/pins/pyarrow-oldest.txt").read_text())
+        for project in PROJECTS:
+            self.assertIn(f"pyarrow>={major}", project["dependencies"])
+
     def test_each_folder_of_the_package_is_installed(self):
         root = REPOSITORY / "python"
         folders = [".".join(path.parent.relative_to(root).parts) for path in root.glob("focus_rollouts/**/__init__.py")]

@@ -70,7 +70,7 @@ func piPython(t *testing.T) string {
 		python = "python3"
 	}
 	if out, err := exec.Command(python, "-c", "import pi_durable.harness.compaction").CombinedOutput(); err != nil {
-		t.Skipf("needs Python with `pip install pi-durable-python==1.3.0`, its interpreter named by FOCUS_PI_PYTHON: %v %s", err, lastLine(out))
+		t.Skipf("needs Python with `pip install pi-durable-python==1.4.0`, its interpreter named by FOCUS_PI_PYTHON: %v %s", err, lastLine(out))
 	}
 	return python
 }
