@@ -18,6 +18,7 @@ nav:
       - essentials.md
       - guides/tasks.md
       - guides/environments.md
+      - guides/dialogues.md
       - guides/folds.md
       - guides/trees.md
       - guides/models.md
