@@ -89,7 +89,7 @@ def write_tokenizer(folder):
         gzip.decompress((goldens / "tokenizer/qwen3.tokenizer.json.gz").read_bytes())
     )
     (folder / "tokenizer_config.json").write_text(json.dumps({"chat_template": template, "eos_token": "<|im_end|>"}))
-    return Tokenizer.from_file(str(folder / "tokenizer.json"))
+    return Tokenizer.from_file(str(folder / "tokenizer.json")).compile()
 
 
 def task(source, index):
@@ -130,7 +130,7 @@ class Qwen(unittest.TestCase):
 
         seen, trained_notes = set(), 0
         for rows in rollouts("runs/qwen"):
-            texts = tokenizer.decode_batch(list(sampled(rows, "task")), skip_special_tokens=False)
+            texts = [tokenizer.decode(ids, skip_special_tokens=False) for ids in sampled(rows, "task")]
             drawn = [next(reply for reply in REPLIES if reply.startswith(text)) for text in texts]
             seen.update(drawn)
             kinds = [REPLIES[reply] for reply in drawn]
