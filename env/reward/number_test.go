@@ -180,7 +180,7 @@ func TestNumber(t *testing.T) {
 		{"\\boxed{3\\text{ million}}", 3, false, "3 million"},
 		{"The answer is 2.5 Billion people", 2500000000, true, "2.5 Billion"},
 		{"#### 4 hundred thousand", 400000, true, "4 hundred thousand"},
-		{"There are $3$ million.", 3000000, true, "3$ million"},
+		{"There are $3$ million.", 3000000, true, "$3$ million"},
 		{"#### 2,500,000", "2.5 million", true, "2,500,000"},
 		{"#### 2.5", "2.5 million", false, "2.5"},
 		{"#### 3 millionaires", 3, true, "3"},

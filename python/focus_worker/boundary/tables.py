@@ -91,7 +91,7 @@ CONVERSIONS: dict[str, dict[str, Callable[[Any], object]]] = {
     },
     "datasets": {"Dataset": lambda rows: table(rows.column_names, (row.values() for row in rows))},
     "sqlite3": {"Row": lambda row: record(row.keys(), row)},
-    "sqlalchemy.engine": {"Row": lambda row: record(row._fields, row)},
+    "sqlalchemy.engine": {"Row": tuple},
     "sqlalchemy.orm": {"Query": list},
     "re": {"Match": lambda match: match[0]},
 }
