@@ -54,7 +54,7 @@ class OneTaskTest(ObjectTest):
         current = contextvars.ContextVar("current")
 
         class Sums:
-            tools = ["look"]
+            tools = ("look",)
 
             branching = "copy"
 
@@ -83,7 +83,7 @@ class CallersLoopTest(ObjectTest):
             return random.randrange(100)
 
         class Dice:
-            tools = ["look"]
+            tools = ("look",)
 
             async def reset(self):
                 self.first = await draw()

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import types
 import unittest
 import unittest.mock
 import warnings
@@ -168,7 +169,7 @@ class SameAsFilesTest(ObjectTest):
         totals = []
 
         class Sums:
-            tools = ["look"]
+            tools = ("look",)
 
             def reset(self):
                 self.at = len(totals)
@@ -312,6 +313,22 @@ class InTheCallerTest(ObjectTest):
             tools=[look], env=Shop, reward=[tool_results, lambda environments: [one.price for one in environments]]
         )
         self.assertEqual(rewards(job.play(ROWS)), [105] * 4)
+
+    def test_a_decorated_function_is_a_tool_or_is_named(self):
+        def look(word: str):
+            return len(word)
+
+        class Runs:
+            def to_spec(self):
+                return {"name": "look"}
+
+            async def run(self, given):
+                return look(**given.arguments)
+
+        for tool in Runs(), lambda *args, **named: look(*args, **named):
+            self.assertEqual(rewards(self.with_tools(tools=[tool]).play(ROWS)), [5] * 4)
+        with self.assertRaisesRegex(TypeError, "look is a SimpleNamespace"):
+            self.with_tools(tools=[types.SimpleNamespace(name="look")])
 
     def test_the_script_may_change_its_method_between_batches(self):
         class Schedule:

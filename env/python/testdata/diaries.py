@@ -21,7 +21,7 @@ calls = 0
 
 
 class Memory:
-    tools = ["read", "write"]
+    tools = ("read", "write")
 
     def reset(self, **row):
         self.words, self.name = [], os.path.join(FOLDER, uuid.uuid4().hex)

@@ -40,7 +40,7 @@ def batch(completions):
 
 
 class Blocks:
-    tools = ["work"]
+    tools = ("work",)
 
     def reset(self, **row):
         pass

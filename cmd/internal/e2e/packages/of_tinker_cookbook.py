@@ -18,7 +18,7 @@ def call(name: str, **arguments: object) -> str:
     return str(tokens.call(name, json.dumps(arguments)))
 
 
-CHOICE = {"prompt": "Which is blue? A. grass B. sky", "expected": "B"}
+CHOICE: dict[str, object] = {"prompt": "Which is blue? A. grass B. sky", "expected": "B"}
 LETTERS = (["The answer is (B)"], "The answer is (A)")
 BOXES = ([r"\boxed{12}"], r"\boxed{13}")
 CITY = {"question": "How many live in Lisbon?", "answer": 5}

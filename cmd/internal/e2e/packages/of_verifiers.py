@@ -1,6 +1,7 @@
 """verifiers, played by its own Agent against a scripted chat server. The test writes the tasksets."""
 
 import asyncio
+import logging
 from typing import Any
 
 import aiohttp
@@ -12,6 +13,8 @@ from loops import NO_MOVE, Case, Played, Reply, Step
 from verifiers.v1.interception import ElasticInterceptionPool
 
 __all__ = ["Chat"]  # verifiers finds the harness here
+
+logging.disable(logging.WARNING)  # SkyRL-Gym switches the log on, and verifiers has several lines for each rollout
 
 ALWAYS = ["Sums", "GradedSums"]
 REPLIES = [Reply("5"), Reply("5", "Perhaps 6? No."), Reply("6"), Reply(NO_MOVE, "5")]

@@ -50,7 +50,7 @@ def keys(make, row, name, choices):
 
 def shop(get):
     class Shop:
-        tools = ["buy"]
+        tools = ("buy",)
 
         async def reset(self, budget, **row):
             self.left = budget - int(await get("fee"))
@@ -133,7 +133,7 @@ class RealClientsTest(unittest.IsolatedAsyncioTestCase):
             return n * n
 
         class Squares:
-            tools = ["add"]
+            tools = ("add",)
 
             async def reset(self, **row):
                 self.stack, self.sum = contextlib.AsyncExitStack(), 0
@@ -160,7 +160,7 @@ class RealClientsTest(unittest.IsolatedAsyncioTestCase):
         right = "select city, count(*) from orders group by city"
 
         class Orders:
-            tools = ["query"]
+            tools = ("query",)
 
             def reset(self, expected, **row):
                 self.expected, self.hits = expected, 0
@@ -181,7 +181,7 @@ class RealClientsTest(unittest.IsolatedAsyncioTestCase):
             place: tuple[int, str]
 
         class Plane:
-            tools = ["book"]
+            tools = ("book",)
 
             def reset(self, wanted, **row):
                 self.wanted, self.booked = wanted, []
