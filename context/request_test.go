@@ -143,8 +143,9 @@ func TestNoBuiltInManagerDeletesAnOpenRequest(t *testing.T) {
 		hasTools := seed%3 > 0
 		trigger := []contexts.Trigger{contexts.Turns{Every: 1}, contexts.Turns{Every: 3}, contexts.PromptTokens{Max: 2500}, contexts.PromptTokens{Max: 9000}}[seed%4]
 		for name, m := range foldingManagers(t, trigger) {
-			d := &dialogue{r: rand.New(rand.NewPCG(seed, 0)), padding: 300, replies: []string{"Done.", "mumble"}}
+			d := &dialogue{r: rand.New(rand.NewPCG(seed, 0)), padding: 150, replies: []string{"Done.", "mumble"}}
 			if hasTools {
+				d.padding = 500
 				d.replies = append(d.replies, look("a"), look("a"), look("a")+look("b"))
 			}
 			if name == "context_tools" {
@@ -179,6 +180,19 @@ func TestNotesReplaceAnObservationOfAGameThatDoesNotFit(t *testing.T) {
 	d := &dialogue{r: rand.New(rand.NewPCG(1, 0)), padding: 12_000, replies: []string{"Done."}}
 	s := d.play(t, envConfig{Words: true}, 8192, summarize(t, contexts.SummarizeConfig{MaxReplyTokens: 100}))
 	require.Equal(t, rollout.StopMaxSteps, s.Reason())
+}
+
+func TestWhichObservationsOfAGameStayAfterNotes(t *testing.T) {
+	for _, c := range []struct {
+		tokens, maxNotes int
+		stays            bool
+	}{{512, 100, true}, {513, 100, false}, {900, 900, true}, {901, 900, false}} {
+		h := playByHand(t, envConfig{Words: true, Talk: true}, summarize(t, contexts.SummarizeConfig{MaxReplyTokens: c.maxNotes}))
+		observation := rollout.User(strings.Repeat("x", c.tokens))
+		h.state = h.state.WithMessages(rollout.Assistant("Move."), observation)
+		h.compact("", "notes")
+		require.Equal(t, c.stays, slices.ContainsFunc(h.state.Messages.From(0), observation.SameContent), "%+v", c)
+	}
 }
 
 func TestARequestKeepsItsPictures(t *testing.T) {

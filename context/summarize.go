@@ -211,10 +211,10 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	memory := m.memory(notes)
 	firstKept = f.firstKept
 	// The request had gaps, so the model may never have seen the newest results.
-	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(c.withRequest(memory, unread), unread, 0) {
+	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(c.withRequest(memory, unread, f.maxTokens), unread, 0) {
 		firstKept = unread
 	}
-	memory = c.withRequest(memory, firstKept)
+	memory = c.withRequest(memory, firstKept, f.maxTokens)
 	if m.cfg.Guided {
 		memory = m.guidedMemory(&c, notes, memory, firstKept)
 	}
