@@ -5,7 +5,7 @@ from __future__ import annotations
 import difflib
 import functools
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from ...boundary.tool_objects import ToolObject
 from ...runtime.blame import JobError
@@ -53,8 +53,8 @@ class WithChosenTools(WithTools):
         described = before.described
         if self.describes:
             described = await schemas_now(call, state, described)
-        elif self.row_tools:
-            described = call.frame.get("tools") or described  # the frame of a step has none
+        elif of_row := call.frame.get("tools"):  # the frame of a step has none
+            described = cast("list[ToolSchema]", of_row)
         names = await names_now(call, state)
         if names is not None and not self.are_methods(names, before):
             names = None
