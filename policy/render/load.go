@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"focus/internal/config/defaults"
@@ -63,12 +61,6 @@ func (o Options) Validate() error {
 	}
 	if len(o.Kwargs) > 0 && o.Template == "chatml" {
 		errs = append(errs, errors.New("chat_template_kwargs: cannot be used with template chatml"))
-	}
-	for _, name := range []string{"enable_thinking", "thinking"} {
-		// YAML 1.2 reads these words as texts, and a chat template takes any text for true.
-		if text, _ := o.Kwargs[name].(string); slices.Contains([]string{"yes", "no", "on", "off"}, strings.ToLower(text)) {
-			bad("chat_template_kwargs: "+name, text, "true or false")
-		}
 	}
 	if o.Tokens != "" && o.Tokens != TaskTags && o.Tokens != Safe && o.Tokens != HFExact {
 		bad("tokens", string(o.Tokens), "task, safe or hf-exact")

@@ -58,10 +58,14 @@ class JobFileTest(unittest.TestCase):
         self.assertFalse((self.dir / "ran").exists())
 
     def test_the_keys_of_the_policy_come_back_as_written(self):
-        policy = "policy={kind: server, date: 2026-01-02, chat_template_kwargs: {b: no, c: 9007199254740993}}"
+        policy = "policy={kind: server, date: 2026-01-02, chat_template_kwargs: {b: 'no', c: 9007199254740993}}"
         served = JobFile(os.devnull, [policy]).served(["127.0.0.1:1"], "model", None)["policy"]
         self.assertEqual(served["date"], "2026-01-02")
         self.assertEqual(served["chat_template_kwargs"], {"b": "no", "c": 9007199254740993})
+
+    def test_a_switch_of_a_template_does_not_come_back_as_a_text(self):
+        with self.assertRaisesRegex(JobError, "write true or false"):
+            JobFile(os.devnull, ["policy.chat_template_kwargs.brief=no"])
 
     def test_a_setting_reaches_the_aliases_of_its_key(self):
         job = self.write("job.yaml", "mix: [{agent: &a {max_response_tokens: 50}}, {agent: *a}]")

@@ -129,7 +129,7 @@ func (r *Registry) document(name string, text []byte, set []string) (*config.Doc
 			return nil, err
 		}
 	}
-	return doc, nil
+	return doc, doc.CheckSwitches()
 }
 
 func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, error) {
