@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"image"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -140,6 +142,12 @@ func TestRealColumnsOfPicturesAreImages(t *testing.T) {
 	} {
 		assert.Equal(t, []any{want}, results(t, load(t, h, digits+code).Score(t.Context(), all)), code)
 	}
+	main := file(t, "main.py", digits+"from picking import first\ndef score(completions, **more): return [_digits(first(more))]")
+	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(main), "picking.py"), []byte("def first(more): return more['images'][0]"), 0o600))
+	helped, err := h.Reward(t.Context(), RewardConfig{Path: main})
+	require.NoError(t, err)
+	assert.Equal(t, []any{23.0}, results(t, helped.Score(t.Context(), all)), "only another module names the column")
+
 	all[0].Task.Messages = nil
 	r := load(t, h, digits+"def score(response, images, text_): return _digits(images) * text_.startswith('data:')")
 	assert.Equal(t, []any{23.0}, results(t, r.Score(t.Context(), all)), "a text stays one if the task has no pictures")

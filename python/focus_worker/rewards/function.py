@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ..adapters.rewards.base import ByPosition, Convention
 from ..boundary.cells import needs_conversion
-from ..boundary.columns import has_images, with_images
+from ..boundary.columns import with_images
 from ..boundary.declarations import Guesses, bound_keywords
 from ..boundary.results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
 from ..boundary.reward_texts import MESSAGES, Named
@@ -151,14 +151,12 @@ class Reward:
         return self.code.signature.accepted(offered)
 
     def open_columns(self, sample: Sample) -> None:
-        """Puts images in place of the pictures in the columns that the function names, and in the ground truth."""
+        """Puts images in place of the pictures in the columns that the function or a helper names, and in the ground truth."""
         if not sample.get("row_pictures"):
             return
         row, texts = sample["row"], sample["row_pictures"] == "shown"
-        for name in self.keys.in_code.intersection(row).difference(self.names) if self.keys.are_read else ():
-            if has_images(row[name], texts=texts):
-                self.warn(f"gets images for the column {name} only if its own file names it. Give it that parameter")
-        for name in self.keys.in_file & row.keys():
+        in_helpers = self.keys.in_code if self.keys.are_read else set()
+        for name in (self.keys.in_file | in_helpers) & row.keys():
             row[name] = with_images(name, row[name], texts=texts)
         if self.truths.parameters or self.truths.needed:
             sample["truth"] = with_images("of the truth", sample["truth"], texts=False)
