@@ -1,20 +1,14 @@
 package taskfile
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"sort"
 	"strconv"
 	"sync"
 	"sync/atomic"
-
-	"github.com/tidwall/gjson"
 
 	"focus/dataset/taskfile/internal/rowfile"
 	"focus/dataset/taskfile/internal/spool"
@@ -183,28 +177,4 @@ func (s *Set) repeatedID(t rollout.Task, first int) (rollout.TaskID, error) {
 	}
 	return "", s.row.bad(fmt.Sprintf("%s %q is also in %s", s.config.Columns.ID, t.ID, r.Origin(s.fileOf(first).path)),
 		"give each row a name of its own, or name another column: tasks.columns.id")
-}
-
-// TasksSHA256 returns the hash with which older runs, which have no [Set.Fingerprint], identify their tasks. It reads
-// every row.
-func (s *Set) TasksSHA256(ctx context.Context) (string, error) {
-	h := sha256.New()
-	// The releases that wrote this hash knew neither the column final_answer nor other spellings of column names.
-	truths := slices.DeleteFunc(slices.Clone(usual.truth), func(name string) bool { return name == "final_answer" })
-	for i := range s.Len() {
-		t, from, err := s.Explain(i)
-		if err := cmp.Or(ctx.Err(), err); err != nil {
-			return "", err
-		}
-		fullRow := gjson.ParseBytes(t.Row)
-		r := row{columns: sortMembers(members(fullRow)), w: writer{sorted: true}}
-		if from.Truth != from.Prompt {
-			_, truth := r.first(candidates(s.config.Columns.Truth, truths), find)
-			t.Truth = r.value(truth)
-		}
-		normal := withNulls(r.value(fullRow), r.columns, s.columns)
-		h.Write(fmt.Appendf(nil, "%q %d %d %d %d\n", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(normal)))
-		h.Write(slices.Concat([]byte(t.Truth), t.Meta, normal)) // fmt would print a missing value as null
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
 }

@@ -23,16 +23,6 @@ func opened(t *testing.T, content string, c Config) *Set {
 	return set
 }
 
-// The hash is from the run.json that release 22e801a wrote for these rows. It covers their ids,
-// seeds, truths and metas.
-func TestTasksOfAnEarlierRelease(t *testing.T) {
-	sum, err := opened(t, `{"prompt": "a", "answer": 2.0, "ID": 5, "x": {"z": null, "y": "\u00e9"}}
-		{"ID": 5, "x": {"y": "é"}, "answer": 2, "prompt": "a"}
-		{"id": 7, "prompt": "b", "answer": 1, "hint": null}`, Config{}).TasksSHA256(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, "3f2f6da5a19b94c6b6e83eaaf357c54ae487f0b622e769bc1d5388eb0c82845e", sum)
-}
-
 func TestFingerprint(t *testing.T) {
 	of := func(content string) string { return opened(t, content, Config{}).Fingerprint() }
 	want := of("prompt\na\nb\n")

@@ -207,7 +207,7 @@ func (p *Plan) compareCode(ctx context.Context, dir string, stop <-chan struct{}
 
 // sameTasks refuses tasks that differ from the tasks which source number i had in the run in dir.
 func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error {
-	if sums := strings.Fields(old.TasksSHA256); i >= len(sums) || hasHash(now, sums[i]) {
+	if sums := strings.Fields(old.TasksSHA256); i >= len(sums) || now.Fingerprint() == sums[i] {
 		return nil
 	}
 	from := "of the environment"

@@ -117,7 +117,7 @@ func (r *reused) compare(l *Live) error {
 	if l.judge.client != nil {
 		r.news = append(r.news, "the judge of the "+strings.TrimSuffix(l.judge.key, ".judge")+" is asked again")
 	}
-	if !slices.EqualFunc(l.Sources, strings.Fields(r.run.TasksSHA256), func(s *Source, sum string) bool { return hasHash(s.Tasks, sum) }) {
+	if l.Sources.fingerprint() != r.run.TasksSHA256 {
 		r.news = append(r.news, "the tasks are different")
 	}
 	run, err := dataset.Read(r.dir)

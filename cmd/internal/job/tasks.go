@@ -3,8 +3,6 @@ package job
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -202,16 +200,6 @@ func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) 
 		return nil, errors.Join(err, set.Close())
 	}
 	return set, nil
-}
-
-// hasHash reports whether tasks match the hash that a run has stored for them. Runs of earlier releases have stored a
-// SHA-256 of all tasks instead of the fingerprint of the dataset.
-func hasHash(tasks TaskSet, stored string) bool {
-	if set, ok := tasks.(*taskfile.Set); ok && len(stored) == hex.EncodedLen(sha256.Size) {
-		sum, err := set.TasksSHA256(context.Background())
-		return err == nil && sum == stored
-	}
-	return stored == tasks.Fingerprint()
 }
 
 // checkCount refuses a value of tasks.count that is larger than the number of tasks that the dataset or the environment
