@@ -17,7 +17,6 @@ linters:
     # A switch over rollout.StopReason names every reason, so that a new reason shows each place that must decide on it.
     exhaustive:
       default-signifies-exhaustive: false # a default would take a new reason unseen
-      ignore-constants: '\.StopTaskFailed$' # no rollout ends with it
       # This matches each name that does not end in StopReason. Go's regular expressions have no "not".
       ignore-types: '([^n]|[^o]n|[^s]on|[^a]son|[^e]ason|[^R]eason|[^p]Reason|[^o]pReason|[^t]opReason|[^S]topReason)$'
     gocritic:

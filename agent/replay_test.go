@@ -88,7 +88,7 @@ func (c diaryCase) agent(t *testing.T, from int) *Agent {
 	return newAgent(t, Config{Env: newDiary(t, c.roundCalls), Context: c.manager, MaxSteps: 20, Policy: scripted.New(diarist(c.texts()[from:]...))})
 }
 
-// unmarked answers its tools with transitions that lack ByManager, as a manager for an earlier release does.
+// unmarked answers its tools with transitions that lack ByManager, as a user's manager can.
 type unmarked struct{ *contexts.ContextTools }
 
 func (m unmarked) Apply(ctx context.Context, s rollout.State, action rollout.Action, a contexts.Agent, ending contexts.Ending) (contexts.Applied, error) {

@@ -38,7 +38,7 @@ var since = map[string]int{
 //
 // The columns of a released format never change, nor do the fields of their structs, because its readers would call
 // the files damaged. So the next column raises [FormatVersion] by 2, and has that number in since. Further columns join
-// it until it is released. The Python package lists the formats that it reads in FORMATS of run.py.
+// it until it is released. The Python package lists the formats that it reads in _FORMATS of run.py.
 func storageOf(format int) LargeColumns {
 	if format >= firstOnce && format%2 == 0 {
 		return largeOnce

@@ -13,8 +13,8 @@ import (
 )
 
 // workerSource returns the texts of the worker's modules, as JSON. The key of focus_worker/runtime/calls.py is
-// "focus_worker/runtime.calls.py", because each release of focus_rollouts finds a module in that way when it runs
-// the worker in its own process.
+// "focus_worker/runtime.calls.py", because focus_rollouts finds a module in that way when it runs the worker in its
+// own process.
 var workerSource = sync.OnceValue(func() []byte {
 	texts := map[string]string{}
 	// Nothing here can fail: the files are part of the program.

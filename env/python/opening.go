@@ -14,7 +14,7 @@ import (
 )
 
 // mayBeginEmpty reports whether a task may begin without any message. That is so for a game that makes its tasks from
-// seeds, also if a row has "prompt": []. No question can be lost there, and jobs of earlier releases play such games.
+// seeds, also if a row has "prompt": []. No question can be lost there.
 func (w *World) mayBeginEmpty(task rollout.Task) bool {
 	return w.loaded.Tasks == "seeds" && (len(task.Row) == 0 || gjson.GetBytes(task.Row, "prompt").Exists())
 }

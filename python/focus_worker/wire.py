@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, cast
 from .boundary import readable
 from .boundary.results import describe, to_json
 from .operations import OPERATIONS, SESSIONS
-from .runtime import calls, inputs
+from .runtime import inputs
 from .runtime.calls import FRAME, STOPS, UNANSWERED, Call
 from .runtime.children import prepare_children
 from .runtime.versions import guard_imports
@@ -264,8 +264,6 @@ def is_bookkeeping(at: FrameType | None) -> bool:
 
 
 def main() -> None:
-    # Each release of focus_rollouts looks for the module under this name, to see whether it runs in a worker.
-    sys.modules["focus_worker.calls"] = calls
     wire = Process()
     signal.signal(signal.SIGUSR1, wire.on_signal)
     guard_imports()

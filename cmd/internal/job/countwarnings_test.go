@@ -75,7 +75,7 @@ func TestWhichLossesGetAWarning(t *testing.T) {
 		"a chosen limit ends half":      {set: []string{ownLimit}, now: counted(240, 0, 2, 120), at: stageComplete},
 		"it ends more":                  {set: []string{ownLimit}, now: counted(240, 0, 2, 121), at: stageComplete, want: []string{"121 of 240"}},
 		"it is before a smaller loss":   {set: []string{ownLimit}, now: counted(240, 0, 25, 58), at: stageComplete, want: []string{"58 of 240", "25 of 240"}},
-		"a job of 0.7.0 still runs":     {set: []string{"warnings.limit-reached=error"}, now: counted(240, 0, 0, 120), at: stageComplete},
+		"half does not stop the job":    {set: []string{"warnings.limit-reached=error"}, now: counted(240, 0, 0, 120), at: stageComplete},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, shown := warningRun(t, append([]string{"agent.max_steps=500"}, c.set...)...)
@@ -85,7 +85,6 @@ func TestWhichLossesGetAWarning(t *testing.T) {
 	}
 }
 
-// The rules are those of 0.7.0, which gave each of these warnings.
 func TestAWarningThatIsAnErrorWaitsForNoMargin(t *testing.T) {
 	oneDiscarded := tally.Notes{Count: 100, Faults: map[foldcheck.Fault]int{foldcheck.Empty: 1}, Discarded: 1}
 	for code, change := range map[string]func(*rundir.Progress){

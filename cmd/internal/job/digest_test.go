@@ -21,7 +21,7 @@ func TestDigestOfEveryStrategy(t *testing.T) {
 	checkDigests(t, "testdata/digests_planned.txt", func(e Estimator) Estimator { return e })
 }
 
-// With a root that weighs as much as its rollouts, they are the rows of 0.6.0, which a resumed run must get.
+// Without a plan, a root weighs as much as its rollouts.
 func TestDigestOfEveryStrategyWithoutItsPlan(t *testing.T) {
 	checkDigests(t, "testdata/digests.txt", func(e Estimator) Estimator {
 		estimate := e.Estimate

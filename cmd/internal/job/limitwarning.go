@@ -129,8 +129,8 @@ func (s *Source) limitLoss(t *tally.Tally) loss {
 	return l
 }
 
-// mainLimit returns the most frequent limit among stop reasons, and how many of all it has ended. Releases up to 0.7.0
-// warned only if limits had ended more than half. A job that stops at this warning keeps that rule, so that it still runs.
+// mainLimit returns the most frequent limit among stop reasons, and how many of all it has ended. A job that stops at
+// this warning counts them only if limits have ended more than half, as docs/reference/warnings.md says.
 func (p *Plan) mainLimit(stops map[rollout.StopReason]int, all int) (limit rollout.StopReason, lost int) {
 	limit, limited := tally.MainLimit(stops)
 	if p.Warnings.StopsAt(notice.LimitReached) && 2*limited <= all {

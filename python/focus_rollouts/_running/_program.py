@@ -49,7 +49,7 @@ def describe(program: str | os.PathLike[str] | None, file: str, settings: Sequen
 
 def refuse_in_worker() -> None:
     """Stops a script that names itself as a file of its job. Each worker that imports it would start another job."""
-    calls = sys.modules.get("focus_worker.calls")
+    calls = sys.modules.get("focus_worker.runtime.calls")
     if calls and calls.FRAME.get({}).get("op") == "load":
         raise calls.Unsupported(
             "this line starts a job while a worker of another job imports the file. Pass the function itself, as in Job(reward=score), "

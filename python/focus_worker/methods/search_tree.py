@@ -222,7 +222,7 @@ class GivenTree(Tree):
             "apart": flag_argument("t.expand", "apart", apart),
             **hint,
         }
-        if chance != 1:  # without the key, a resumed run of an earlier release finds its calls in its log
+        if chance != 1:  # stored logs have such calls without the key
             call["chance"] = float(chance)
         return self._dialogue.request(call, lambda answer: self._paths(starts, answer))
 
