@@ -20,6 +20,8 @@ from .tools import is_method
 
 # The methods of these packages' base classes are no part of the user's class.
 LIBRARIES = ("pydantic.", "focus_rollouts.")
+# A plug-in's class is itself the environment, such as the one that relays the calls of a TRL script.
+PLUGINS = "focus_rollouts.plugins."
 PROPERTY = re.compile(r"(?i)property|attribute|lazy|reify")
 CONSTRUCTOR = re.compile(r"from_\w+|build|create|default|load|make|new")
 DATA = (str, bytes, int, float, list, tuple, dict, set, frozenset, type, types.ModuleType, types.NoneType)
@@ -67,9 +69,13 @@ class Method(NamedTuple):
         return self.function if isinstance(self.member, functools.partialmethod) else bound
 
 
+def is_of_library(kind: type) -> bool:
+    return kind.__module__.startswith(LIBRARIES) and not kind.__module__.startswith(PLUGINS)
+
+
 def methods_of(kind: type) -> dict[str, Method]:
     """Returns the methods of a class in the order of their definitions, those of the base classes first."""
-    bases = [base for base in reversed(kind.__mro__) if not base.__module__.startswith(LIBRARIES)]
+    bases = [base for base in reversed(kind.__mro__) if not is_of_library(base)]
     owners = {name: base for base in bases for name in vars(base)}
     methods = {name: method_of(kind, owner, name) for name, owner in owners.items()}
     return {name: method for name, method in methods.items() if method}
