@@ -27,7 +27,7 @@ func (m keepLast) Compact(_ context.Context, c contexts.Compaction) (contexts.Re
 }
 
 func TestCompactionCostsAStepAndStartsARegion(t *testing.T) {
-	m := keepLast{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: 230}}}
+	m := keepLast{Trigger: contexts.PromptTokens{Max: 230}}
 	a := newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1), add(1), add(1), add(1), "four")), Context: m, MaxSteps: 6})
 	s := playTask(t, a)
 	require.Equal(t, rollout.StopAnswered, s.Reason())
@@ -44,7 +44,7 @@ type everyTime struct{}
 func (everyTime) Fires(rollout.Tokens, any) bool { return true }
 
 func TestAPromptIsSentAlthoughTheTriggerFiresAgain(t *testing.T) {
-	m := keepLast{Base: contexts.Base{Trigger: contexts.NewAnyOf(everyTime{})}}
+	m := keepLast{Trigger: contexts.NewAnyOf(everyTime{})}
 	s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1), "one")), Context: m}))
 	require.Equal(t, rollout.StopAnswered, s.Reason())
 	require.Equal(t, 2, s.Compactions, "one before each turn")
@@ -52,7 +52,7 @@ func TestAPromptIsSentAlthoughTheTriggerFiresAgain(t *testing.T) {
 
 func TestRejectedFoldKeepsItsTurns(t *testing.T) {
 	fold := rollout.NewTurn(rollout.NewTokens(1, 2), rollout.Completion{Tokens: []rollout.TokenID{3}})
-	m := keepLast{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: 230}}}
+	m := keepLast{Trigger: contexts.PromptTokens{Max: 230}}
 	m.fail = &contexts.IncompleteError{Turns: []*rollout.Turn{fold}, Reasons: []string{"empty"}}
 	s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1))), Context: m, MaxFoldFailures: 1}))
 	require.Equal(t, rollout.StopFoldFailed, s.Reason())

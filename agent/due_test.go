@@ -31,7 +31,7 @@ func summarizing(t *testing.T, trigger contexts.Trigger, maxNotes int) contexts.
 
 func foldingEachTurn(t *testing.T) []contexts.Manager {
 	eachTurn := contexts.Turns{}
-	recent := contexts.KeepRecent{Base: contexts.Base{Trigger: eachTurn}}
+	recent := contexts.KeepRecent{Trigger: eachTurn}
 	return []contexts.Manager{summarizing(t, eachTurn, 100), summarizing(t, eachTurn, 5000), recent}
 }
 

@@ -49,7 +49,7 @@ func ExampleAgent_Run() {
 
 // New refuses parts that cannot work together, before any rollout begins.
 func ExampleNew() {
-	neverCompacts := contexts.AppendOnly{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: 4096}}}
+	neverCompacts := contexts.AppendOnly{Trigger: contexts.PromptTokens{Max: 4096}}
 	_, err := agent.New(agent.Config{Policy: scripted.New(scripted.Say("5")), Env: quiz(), Context: neverCompacts})
 	fmt.Println(err)
 	// Output: agent: the context manager contexts.AppendOnly has a trigger but no Compact method

@@ -280,8 +280,8 @@ func TestEachManagerKnowsWhatItsOwnLastFoldLeft(t *testing.T) {
 }
 
 func TestAManagerForOpenRepliesAlsoFoldsATightContext(t *testing.T) {
-	at := situation{begun: true, budget: budget{maxTokens: 100, window: allowance{limit: 800, used: 790}}}
-	assert.Equal(t, contexts.ReasonOverflow, at.dueReason(&candidate{foldRules: foldRules{inReply: true, whenTight: true}}))
+	at := situation{begun: true, maxTokens: 100, window: allowance{limit: 800, used: 790}}
+	assert.Equal(t, contexts.ReasonOverflow, at.dueReason(&candidate{inReply: true, whenTight: true}))
 }
 
 func TestOnlyTheFoldBeforeTheLastStepIsFree(t *testing.T) {
@@ -293,7 +293,7 @@ func TestOnlyTheFoldBeforeTheLastStepIsFree(t *testing.T) {
 		"one is left":        {used: 2},
 		"none is left":       {used: 3, costs: true},
 	} {
-		at := situation{budget: budget{steps: allowance{limit: 3, used: c.used}}}
+		at := situation{steps: allowance{limit: 3, used: c.used}}
 		assert.Equal(t, c.costs, at.costsStep(oneStep, 1), name)
 	}
 }

@@ -117,8 +117,8 @@ func lacksPointer(m contexts.Manager) bool {
 // newCompactor takes each method from the outermost manager that has it.
 func newCompactor(methods contexts.Compactor, member contexts.Member, position int) compactor {
 	manager := member.Manager
-	c := compactor{Compactor: methods, position: position}
-	c.whenFull = hasTrigger(manager)
+	c := compactor{Compactor: methods, position: position,
+		whenFull: hasTrigger(manager)}
 	if m, ok := contexts.As[contexts.OverflowCompactor](manager); ok {
 		c.whenFull = m.CompactsOnOverflow()
 		c.whenTight = c.whenFull

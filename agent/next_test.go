@@ -20,7 +20,7 @@ type simulation struct {
 }
 
 func (s *simulation) add(p foldCost, inReply bool, notes int) {
-	s.managers = append(s.managers, candidate{foldRules: foldRules{cost: p, inReply: inReply, whenTight: true, whenFull: true}, notes: notes})
+	s.managers = append(s.managers, candidate{cost: p, inReply: inReply, whenTight: true, whenFull: true, notes: notes})
 }
 
 func (s *simulation) start(c Config, window, prompt int) {

@@ -19,7 +19,7 @@ func (x *exchange) read(t *rollout.Turn, hit stopHit) *Taken {
 		t.Status = rollout.ParseNone
 		message := x.agent.unparsed(joinIDs(o.ids.From(o.ids.Len()-o.unrecorded), t.Sampled()))
 		chunk := rollout.TokenChunk{Tokens: t.Sampled(), Reply: message.Content}
-		return &Taken{Turn: t, Dropped: hit.dropped, Parsed: parser.Parsed{Message: message, Action: chunk}}
+		return &Taken{Turn: t, Dropped: hit.dropped, Message: message, Action: chunk}
 	}
 	taken := x.parse(o, t, hit)
 	if o.shown != nil {

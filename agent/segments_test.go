@@ -89,7 +89,7 @@ func TestSegmentsChangeNothingButTheRequests(t *testing.T) {
 		hidden := rapid.Bool().Draw(t, "the window is unknown")
 		task := rollout.Task{ID: "t", Prefill: rapid.SampledFrom([]string{"", "So E"}).Draw(t, "prefill")}
 		other := rapid.SampledFrom([]contexts.Manager{
-			contexts.Base{}, contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.Turns{Every: 2}}, Keep: 2},
+			contexts.Base{}, contexts.KeepRecent{Trigger: contexts.Turns{Every: 2}, Keep: 2},
 		}).Draw(t, "manager")
 		play := func(managers ...contexts.Manager) (o outcome) {
 			model := scripted.NewWindow(continuing(replies...), window)

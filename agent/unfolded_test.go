@@ -25,7 +25,7 @@ type fallible struct {
 func (m fallible) MustRelieve(*contexts.Compaction) bool { return m.counterIsSpent }
 
 func newFallible(verdicts string) fallible {
-	return fallible{everyTurn: everyTurn{compact: func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+	return fallible{compact: func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
 		if c.Rollout.Len() == 0 || c.Rollout.Compactions >= len(verdicts) {
 			return contexts.Result{}, contexts.ErrDeclined
 		}
@@ -38,7 +38,7 @@ func newFallible(verdicts string) fallible {
 			err = &contexts.IncompleteError{Reasons: []string{"bad"}}
 		}
 		return contexts.Result{Messages: c.Seed, Unchanged: verdict == "=", Again: verdict == ">" || verdict == "="}, err
-	}}}
+	}}
 }
 
 // playAdding plays a model that never stops calling its tool.

@@ -435,7 +435,7 @@ type dueByPointer struct{ contexts.Manager }
 func (*dueByPointer) ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool { return false }
 
 func TestAWrapperThatCannotWorkIsRefused(t *testing.T) {
-	recent := contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.Turns{}}}
+	recent := contexts.KeepRecent{Trigger: contexts.Turns{}}
 	var missing *contexts.Summarize
 	for want, m := range map[string]contexts.Manager{
 		"with a pointer receiver":          dueByPointer{recent},
@@ -523,7 +523,7 @@ func TestTheAgentFindsTheRulesOfAWrappedManager(t *testing.T) {
 	assert.True(t, c.noMessages)
 	assert.Equal(t, stepIfAsked, c.cost)
 
-	_, c = of(once{Base: contexts.Base{Trigger: eachTurn{}}})
+	_, c = of(once{Trigger: eachTurn{}})
 	assert.True(t, c.whenFull)
 	_, c = of(once{})
 	assert.False(t, c.whenFull, "it has no trigger")

@@ -78,7 +78,7 @@ type writesAfter map[int][]contexts.Write
 
 // agent returns one that samples segments of four ids. By default its replies are "abcdef", "xy" and "z".
 func (w writesAfter) agent(t *testing.T, model policy.Policy) *Agent {
-	m := deciding{Base: contexts.Base{Trigger: eachTurn{}}, decide: func(_ context.Context, c *contexts.Compaction) (contexts.Result, error) {
+	m := deciding{Trigger: eachTurn{}, decide: func(_ context.Context, c *contexts.Compaction) (contexts.Result, error) {
 		return contexts.Result{Unchanged: true, Writes: w[c.Rollout.Len()]}, nil
 	}}
 	list, err := contexts.Combine(segmentsOf(4), m)

@@ -78,11 +78,12 @@ func (a *Agent) encodeAfter(before, text string) []rollout.TokenID {
 
 // hasControlToken reports whether a text of a reply would become a special token.
 func (a *Agent) hasControlToken(reply rollout.Message) bool {
-	text := reply.Reasoning + "\n" + reply.Content
+	var text strings.Builder
+	text.WriteString(reply.Reasoning + "\n" + reply.Content)
 	for _, c := range reply.ToolCalls {
-		text += "\n" + string(c.Arguments)
+		text.WriteString("\n" + string(c.Arguments))
 	}
-	ids := a.can.Encode(text)
+	ids := a.can.Encode(text.String())
 	if a.hasStopID(ids) {
 		return true
 	}

@@ -127,7 +127,7 @@ func literals() []literal {
 		{pointer: &contexts.Summarize{}, like: checked(contexts.NewSummarize(contexts.SummarizeConfig{}))},
 		{pointer: &contexts.Summarize{Base: third}, like: checked(contexts.NewSummarize(contexts.SummarizeConfig{Trigger: third.Trigger}))},
 		{pointer: &contexts.MaskObservations{}, like: checked(contexts.NewMaskObservations(contexts.MaskConfig{}))},
-		{pointer: &contexts.MaskObservations{Base: contexts.Base{Trigger: contexts.Turns{}}}, like: checked(contexts.NewMaskObservations(contexts.MaskConfig{Trigger: contexts.Turns{}}))},
+		{pointer: &contexts.MaskObservations{Trigger: contexts.Turns{}}, like: checked(contexts.NewMaskObservations(contexts.MaskConfig{Trigger: contexts.Turns{}}))},
 		{pointer: &contexts.PrefixSummary{}, like: checked(contexts.NewPrefixSummary(contexts.PrefixSummaryConfig{}))},
 		{pointer: &contexts.ContextTools{}, like: checked(contexts.NewContextTools())},
 		{pointer: &contexts.Workspace{}, like: checked(contexts.NewWorkspace(env.MemoryConfig{}))},

@@ -124,7 +124,7 @@ func policies() partKind[policy.Policy] {
 			}},
 			{name: "openai", make: func(t *testing.T) (cmd.Job, part, []part) {
 				slowtest.Mark(t) // it loads the vocabulary of tiktoken
-				p := checked(openai.Open(openai.Config{API: openai.API{URL: chatAPI(t), Model: "m"}}))
+				p := checked(openai.Open(openai.Config{URL: chatAPI(t), Model: "m"}))
 				return shortTree(t), p, []part{struct{ *openai.Policy }{p}}
 			}},
 		},

@@ -84,7 +84,7 @@ func (m hooked) Apply(ctx context.Context, rs rollout.State, action rollout.Acti
 
 // The agent calls all methods of a manager in this order and uses their results.
 func TestEveryHookIsCalled(t *testing.T) {
-	m := hooked{Base: contexts.Base{Trigger: contexts.StateCounter{}}, calls: &[]string{}, got: &contexts.Compaction{}}
+	m := hooked{Trigger: contexts.StateCounter{}, calls: &[]string{}, got: &contexts.Compaction{}}
 	a := playing(t, envConfig{Want: "7", RoundCalls: 1, Workspace: true}, m, 2, look("a"), "7")
 	require.Equal(t, rollout.EveryDecision{}, a.BranchPoints())
 	s := play(t, a)

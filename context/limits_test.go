@@ -132,7 +132,7 @@ func TestKeepRecentKeepsTheLatestRequestAndTheNotes(t *testing.T) {
 
 func TestKeepingNothingKeepsOnlyTheTask(t *testing.T) {
 	w := evenWalk(1, 10)
-	w.play(t, agent.Config{}, contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.Turns{}}})
+	w.play(t, agent.Config{}, contexts.KeepRecent{Trigger: contexts.Turns{}})
 	require.Equal(t, w.prompts[0], w.prompts[1])
 }
 

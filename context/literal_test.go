@@ -105,7 +105,7 @@ func TestBranchPointsOf(t *testing.T) {
 }
 
 func TestOnStateGetsTheStateOfTheTools(t *testing.T) {
-	m := contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.OnState(func(s looked) bool { return s.Pages == 2 })}}
+	m := contexts.KeepRecent{Trigger: contexts.OnState(func(s looked) bool { return s.Pages == 2 })}
 	s := play(t, playing(t, envConfig{}, m, 8, look("a"), look("b"), look("c"), "7"))
 	require.Equal(t, 1, s.Rewrites.Len())
 	assert.Equal(t, 2, s.Rewrites.At(0).At)

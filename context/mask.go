@@ -64,7 +64,7 @@ func NewMaskObservations(c MaskConfig) (*MaskObservations, error) {
 	if c.Trigger == nil {
 		c.Trigger = PromptTokens{}
 	}
-	return &MaskObservations{Base: Base{Trigger: c.Trigger}, cfg: c}, nil
+	return &MaskObservations{Trigger: c.Trigger, cfg: c}, nil
 }
 
 func (*MaskObservations) costsNoStep() {}

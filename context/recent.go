@@ -26,7 +26,7 @@ type KeepRecent struct {
 // NewKeepRecent returns a manager that keeps the last messages when the trigger fires. A
 // keep of 0 means 4, and a nil trigger means [PromptTokens] with its default.
 func NewKeepRecent(keep int, trigger Trigger) (KeepRecent, error) {
-	m := KeepRecent{Base: Base{Trigger: trigger}, Keep: keep}
+	m := KeepRecent{Trigger: trigger, Keep: keep}
 	if err := m.Validate(); err != nil {
 		return KeepRecent{}, fmt.Errorf("context keep_recent: %w", err)
 	}

@@ -47,7 +47,7 @@ func (s scenario) script() scripted.Script {
 		}
 		if strings.HasPrefix(r, "@") {
 			var calls []string
-			for _, line := range strings.Split(r, "\n") {
+			for line := range strings.SplitSeq(r, "\n") {
 				calls = append(calls, asCall(line))
 			}
 			r = strings.Join(calls, "\n")

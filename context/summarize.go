@@ -164,7 +164,7 @@ func NewSummarize(c SummarizeConfig) (*Summarize, error) {
 	if trigger == nil {
 		trigger = PromptTokens{Max: c.MaxPromptTokens}
 	}
-	return &Summarize{Base: Base{Trigger: trigger}, cfg: c.withDefaults(), written: c, withStore: storeTools()}, nil
+	return &Summarize{Trigger: trigger, cfg: c.withDefaults(), written: c, withStore: storeTools()}, nil
 }
 
 // Config is the options with the defaults of a long context filled in.
@@ -194,11 +194,10 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	if m.cfg.FoldWorkspace != nil && ws != nil {
 		defer func() { err = errors.Join(err, ws.Close()) }()
 	}
-	f := &fold{m: m, firstKept: firstKept, inquiry: inquiry{
+	f := &fold{m: m, firstKept: firstKept,
 		c: &c, env: foldEnv{ToolEnv: foldTools()}, workspace: ws,
 		sampling: m.cfg.Sampling, maxTokens: m.MaxNotesTokens(c.Agent), steps: m.cfg.MaxInteractions,
-		stretch: stretchOfNotes(m.written.MaxReplyTokens),
-	}}
+		stretch: stretchOfNotes(m.written.MaxReplyTokens)}
 	notes, err := f.run(ctx)
 	if err != nil {
 		return Result{}, err

@@ -76,7 +76,7 @@ func writeEnd(t *testing.T, b *strings.Builder, s rollout.State) {
 func text(ids []rollout.TokenID) string { return string(scripted.Bytes{}.AppendBytes(nil, ids)) }
 
 func writeQuoted(b *strings.Builder, mark, s string) {
-	for _, line := range strings.Split(strings.TrimSuffix(s, "\n"), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSuffix(s, "\n"), "\n") {
 		b.WriteString(strings.TrimRight(mark+line, " ") + "\n")
 	}
 }

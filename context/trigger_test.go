@@ -1,6 +1,7 @@
 package contexts_test
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,9 +42,7 @@ func (n named) Counter(name string) (int, bool) { v, ok := n[name]; return v, ok
 
 func (n named) WithCounter(name string, v int) any {
 	out := named{}
-	for k, was := range n {
-		out[k] = was
-	}
+	maps.Copy(out, n)
 	out[name] = v
 	return out
 }

@@ -39,14 +39,14 @@ func bushy() Tree {
 	base := first.WithTurn(two)
 	folded := base.WithTurn(rejected, accepted).Rewritten([]rollout.Message{rollout.User("notes")}).WithTurn(three)
 	return Tree{ID: "tree-1", Group: "group-1", Task: task("made-7"), OutcomeAdaptive: true, Nodes: []Checkpoint{
-		{Parent: NoParent, Visits: 6, Value: ptr(1.0 / 3)},
-		{Parent: 0, State: first, Visits: 3, Value: ptr(1.0 / 3), Allocator: "roots", Proposal: "anchor", Advantages: []float64{0.25}, Weight: 2},
-		{Parent: 1, State: base, Visits: 3, Value: ptr(1.0 / 3), Allocator: "roots", Proposal: "anchor", Advantages: []float64{0.25}, Weight: 2},
-		{Parent: 2, State: folded, Visits: 1, Value: ptr(0.9), Allocator: "roots", Proposal: "anchor", Advantages: []float64{-1, -1, 0.75}, Weight: 1, Rollout: "aaaaaaaaaaaa"},
+		{Parent: NoParent, Visits: 6, Value: new(1.0 / 3)},
+		{Parent: 0, State: first, Visits: 3, Value: new(1.0 / 3), Allocator: "roots", Proposal: "anchor", Advantages: []float64{0.25}, Weight: 2},
+		{Parent: 1, State: base, Visits: 3, Value: new(1.0 / 3), Allocator: "roots", Proposal: "anchor", Advantages: []float64{0.25}, Weight: 2},
+		{Parent: 2, State: folded, Visits: 1, Value: new(0.9), Allocator: "roots", Proposal: "anchor", Advantages: []float64{-1, -1, 0.75}, Weight: 1, Rollout: "aaaaaaaaaaaa"},
 		{Parent: 2, State: base.WithTurn(probe), Visits: 1, Value: ptr(0), Allocator: "probes", Proposal: "anchor", Pass: 1, Rollout: "bbbbbbbbbbbb", Probe: true},
-		{Parent: 2, State: base.WithTurn(left), Visits: 1, Allocator: "random", Proposal: "hot", Pass: 2, Prior: ptr(0.125), Rollout: "cccccccccccc", LeftOut: InvalidPruned},
+		{Parent: 2, State: base.WithTurn(left), Visits: 1, Allocator: "random", Proposal: "hot", Pass: 2, Prior: new(0.125), Rollout: "cccccccccccc", LeftOut: InvalidPruned},
 		{Parent: 0, State: state(cut).Ended(rollout.StopMaxSteps, nil), Visits: 1, Allocator: "roots", Proposal: "anchor", Advantages: []float64{-0.5}, Weight: 1, Rollout: "dddddddddddd"},
-		{Parent: 0, State: state(open), Visits: 1, Value: ptr(0.5), Allocator: "roots", Proposal: "anchor"},
+		{Parent: 0, State: state(open), Visits: 1, Value: new(0.5), Allocator: "roots", Proposal: "anchor"},
 		{Parent: 0, State: state().Ended(rollout.StopFailed, why), Visits: 1, Allocator: "roots", Proposal: "anchor", Rollout: "eeeeeeeeeeee"},
 	}}
 }
@@ -154,9 +154,9 @@ func TestRowsOfAnEarlierReleaseShowWhereABranchBegins(t *testing.T) {
 		{Node: 2, Parent: 1, Reward: ptr(0)},
 		{Node: 3, Parent: 0, Reward: ptr(1)},
 		{Node: 4, Parent: 1},
-		{Node: 5, Parent: 4, Reward: ptr(0.75)},
+		{Node: 5, Parent: 4, Reward: new(0.75)},
 	}}
 	v.markBranches([]*Sample{{Branch: []int32{0, 1, 2}}, {Branch: []int32{0, 3}}, {Branch: []int32{0, 1, 4, 5}, Info: Info{RewoundTo: new(1)}}})
 	v.measure()
-	require.Equal(t, []*float64{ptr(0.5), ptr(0.75)}, []*float64{v.Nodes[0].Expected, v.Nodes[1].Expected})
+	require.Equal(t, []*float64{new(0.5), new(0.75)}, []*float64{v.Nodes[0].Expected, v.Nodes[1].Expected})
 }

@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -59,14 +60,14 @@ func (s *Sample) countReplies() (n int) {
 // turns. Earlier user messages are few-shot examples. In a folded conversation it skips user messages that a context
 // manager may have put right after the task.
 func promptOf(messages []gjson.Result, turns int, folded bool) gjson.Result {
-	for i := len(messages) - 1; i >= 0; i-- {
-		switch role := rollout.Role(messages[i].Get("role").Str); {
+	for i, message := range slices.Backward(messages) {
+		switch role := rollout.Role(message.Get("role").Str); {
 		case role == rollout.RoleAssistant:
 			turns--
 		case folded && i > 0 && rollout.Role(messages[i-1].Get("role").Str) == rollout.RoleUser:
 			continue
 		case role == rollout.RoleUser && turns <= 0:
-			return messages[i]
+			return message
 		}
 	}
 	return gjson.Result{}
@@ -93,11 +94,12 @@ func textOfCall(call gjson.Result) string {
 	if f := call.Get("function"); f.Exists() {
 		call = f
 	}
-	text := call.Get("name").Str
+	var text strings.Builder
+	text.WriteString(call.Get("name").Str)
 	for _, value := range call.Get("arguments").ForEach {
-		text += " " + value.String()
+		text.WriteString(" " + value.String())
 	}
-	return text
+	return text.String()
 }
 
 // excerpt returns a text on one line, without its middle if it is long.

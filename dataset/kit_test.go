@@ -13,7 +13,8 @@ import (
 	"focus/rollout"
 )
 
-func ptr(v float64) *float64 { return &v }
+//go:fix inline
+func ptr(v float64) *float64 { return new(v) }
 
 func ids(from, n int) []rollout.TokenID {
 	out := make([]rollout.TokenID, n)
@@ -109,8 +110,8 @@ func branched(name string) Tree {
 	start := state(shared)
 	t := chains(name)
 	t.Nodes = []Checkpoint{
-		{Parent: NoParent, Visits: 2, Value: ptr(0.5)},
-		{Parent: 0, State: start, Visits: 2, Value: ptr(0.5), Prior: ptr(0.25), Proposal: "anchor", Allocator: "uniform", Advantages: []float64{0}, Weight: 1},
+		{Parent: NoParent, Visits: 2, Value: new(0.5)},
+		{Parent: 0, State: start, Visits: 2, Value: new(0.5), Prior: new(0.25), Proposal: "anchor", Allocator: "uniform", Advantages: []float64{0}, Weight: 1},
 		{Parent: 1, State: start.WithTurn(a), Visits: 1, Pass: 1, Advantages: []float64{0.5}, Weight: 0.5, Rollout: rollout.RolloutID(name + "-a")},
 		{Parent: 1, State: start.WithTurn(b), Visits: 1, Pass: 1, Advantages: []float64{-0.5}, Weight: 0.5, Rollout: rollout.RolloutID(name + "-b")},
 	}

@@ -81,7 +81,7 @@ func damages() []damage {
 		{"reward without parts", a(func(s *Sample) { s.RewardOutcome = nil }), ErrReward, "a-a", 0, NoTurn},
 		{"infinite reward", a(func(s *Sample) { *s.Reward, *s.RewardOutcome = inf, inf }), ErrReward, "a-a", 0, NoTurn},
 		{"reward of a failed rollout", a(func(s *Sample) { s.StopReason = rollout.StopFailed }), ErrReward, "a-a", 0, NoTurn},
-		{"reward of another leaf", node(2, func(n *Node) { n.Reward = ptr(0.25) }), ErrReward, "a-a", 0, NoTurn},
+		{"reward of another leaf", node(2, func(n *Node) { n.Reward = new(0.25) }), ErrReward, "a-a", 0, NoTurn},
 		{"reward of a failed node", node(1, func(n *Node) { n.Status, n.Reward = "failed:x", ptr(0) }), ErrReward, "", -1, NoTurn},
 		{"NaN value", node(1, func(n *Node) { n.Value = &nan }), ErrReward, "", -1, NoTurn},
 		{"wrong sample_id", a(func(s *Sample) { s.SampleID = "x" }), ErrIdentity, "a-a", 0, NoTurn},

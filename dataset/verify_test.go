@@ -245,14 +245,14 @@ func TestWhatTheDigestDependsOn(t *testing.T) {
 	other := map[string]func(a, b *Tree){
 		"token":   func(a, _ *Tree) { u := edgeOf(*a, 2)[0]; u.Context = u.Prefix().Append(201, 201) },
 		"logprob": func(a, _ *Tree) { edgeOf(*a, 2)[0].Logprobs[0] = -0.125 },
-		"reward":  func(a, _ *Tree) { edgeOf(*a, 2)[0].Transition.Outcome = ptr(0.5) },
+		"reward":  func(a, _ *Tree) { edgeOf(*a, 2)[0].Transition.Outcome = new(0.5) },
 		"credit":  func(a, _ *Tree) { a.Nodes[1].Advantages[0] = 1 },
 		"no credit": func(a, _ *Tree) {
 			for i := range a.Nodes {
 				a.Nodes[i].Advantages = nil
 			}
 		},
-		"value": func(a, _ *Tree) { a.Nodes[1].Value = ptr(0.75) },
+		"value": func(a, _ *Tree) { a.Nodes[1].Value = new(0.75) },
 		"prior": func(a, _ *Tree) { a.Nodes[1].Prior = nil },
 		"seed":  func(a, _ *Tree) { edgeOf(*a, 2)[0].Sampling.Seed = 8 },
 		"top_k": func(a, _ *Tree) { edgeOf(*a, 2)[0].Sampling.TopK = 8 },

@@ -43,7 +43,7 @@ func (t *turn) declaredCall(c *response.Content, item string) (rollout.ToolCall,
 	if !isWrapped {
 		function = item
 	}
-	inner := turn{src: function, lenience: lenience{accept: t.accept}}
+	inner := turn{src: function, accept: t.accept}
 	call, f := inner.callObject(usualKeys)
 	if f != nil {
 		return call, f

@@ -40,7 +40,7 @@ func gemma(open, closing, mark string) frame {
 			if !strings.HasPrefix(t.rest(), "{") {
 				return t.expect("{", "the brace before the arguments")
 			}
-			g := gemmaArgs{scanner: scanner{src: t.src, pos: t.pos, repeat: t.accepts(DuplicateKeys)}, mark: mark, closing: closing}
+			g := gemmaArgs{src: t.src, pos: t.pos, repeat: t.accepts(DuplicateKeys), mark: mark, closing: closing}
 			args, f := g.object(nil)
 			if f != nil {
 				return f

@@ -111,7 +111,7 @@ func (h *harmonyTurn) unmarked() *fault {
 
 // words reads the words in one part of a header.
 func (h *harmonyTurn) words(s string, m *hHeader, channel bool) *fault {
-	for _, w := range strings.Fields(s) {
+	for w := range strings.FieldsSeq(s) {
 		to, isRecipient := strings.CutPrefix(w, "to=")
 		switch {
 		case isRecipient && m.recipient == "" && to != "":

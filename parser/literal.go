@@ -17,7 +17,7 @@ type literals struct {
 
 // wholeLiteral returns v as JSON if it is exactly one literal.
 func wholeLiteral(v string) ([]byte, bool) {
-	l := literals{scanner: scanner{src: v}}
+	l := literals{src: v}
 	b, f := l.value(nil)
 	if f != nil || l.pos != len(v) {
 		return nil, false

@@ -18,7 +18,7 @@ func (t *turn) pyCall(rawNewline bool) (attempt, *fault) {
 	if f := t.expect("(", "the parenthesis after the name of the tool"); f != nil {
 		return a, f
 	}
-	l := literals{scanner: scanner{src: t.src, pos: t.pos, repeat: t.accepts(DuplicateKeys)}, rawNewline: rawNewline}
+	l := literals{src: t.src, pos: t.pos, repeat: t.accepts(DuplicateKeys), rawNewline: rawNewline}
 	var o object
 	for {
 		l.skipBlanks()

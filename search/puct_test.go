@@ -123,8 +123,8 @@ func TestPUCTWidens(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			s := &puctSelector{PUCT: PUCT{Widen: c.widen, Alpha: c.alpha}, view: &View{}}
-			n := &Node{Branchable: true, Stats: Stats{Visits: c.visits}}
+			s := &puctSelector{Widen: c.widen, Alpha: c.alpha, view: &View{}}
+			n := &Node{Branchable: true, Visits: c.visits}
 			for s.widens(n) {
 				n.children = append(n.children, 0)
 			}
@@ -136,7 +136,7 @@ func TestPUCTWidens(t *testing.T) {
 func TestPUCTPriorsOfThePolicy(t *testing.T) {
 	tree := &Tree{nodes: []*Node{{}, {}, {Failure: &rollout.Failure{}}, {}}}
 	tree.nodes[0].children = []NodeID{1, 2, 3}
-	s := &puctSelector{PUCT: PUCT{Prior: PriorPolicy}, view: &View{tree: tree}, nodes: []puctNode{{}, {logp: math.Log(.6)}, {logp: math.NaN()}, {logp: math.Log(.2)}}}
+	s := &puctSelector{Prior: PriorPolicy, view: &View{tree: tree}, nodes: []puctNode{{}, {logp: math.Log(.6)}, {logp: math.NaN()}, {logp: math.Log(.2)}}}
 	prior := s.priors(tree.nodes[0])
 	require.InDelta(t, .75, prior(1), 1e-12)
 	require.InDelta(t, .25, prior(3), 1e-12)

@@ -114,7 +114,7 @@ func (r rewinder) Open(v *View) Selector {
 		// One rollout has solved the task, as in the rewards 0 0 1 0, so no rollout is rewound.
 		return &queue{}
 	case !r.UntilSolved:
-		return &awaitingMistakes{queue: queue{view: v}, failed: failed, most: r.Rewinds, branches: r.Branches}
+		return &awaitingMistakes{view: v, failed: failed, most: r.Rewinds, branches: r.Branches}
 	case len(failed[0].State.Given) > 0:
 		// The group has started after a prefix of a solved conversation, so a success is known already,
 		// and nothing is rewound.
@@ -122,7 +122,7 @@ func (r rewinder) Open(v *View) Selector {
 	}
 	// The failed independent rollouts take the place of a previous round, so their mistakes decide the
 	// first round of branches.
-	return &rounds{queue: queue{view: v}, rule: r, ends: failed}
+	return &rounds{view: v, rule: r, ends: failed}
 }
 
 // failed returns the rollouts that have not solved their task, and whether another one has. They are in the order in

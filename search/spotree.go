@@ -63,7 +63,7 @@ func (l Levels) Traits() Traits { return Traits{Inner: len(l.Widths) > 1} }
 
 // Open queues the children of the root.
 func (l Levels) Open(v *View) Selector {
-	s := &levelSelector{queue: queue{view: v}, levels: l}
+	s := &levelSelector{view: v, levels: l}
 	if len(l.Widths) > 0 {
 		s.addChildren(Root, 0)
 	}

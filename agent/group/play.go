@@ -108,7 +108,7 @@ func release(path []search.Checkpoint) {
 // expand plays one expansion, and asks for the values of its checkpoints.
 func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Node, x search.Expansion) expansionOutcome {
 	if x.Stopped {
-		return expansionOutcome{Result: search.Result{Ticket: x.Ticket, Attempt: 1, Path: []search.Checkpoint{x.Stop(from.State)}}}
+		return expansionOutcome{Ticket: x.Ticket, Attempt: 1, Path: []search.Checkpoint{x.Stop(from.State)}}
 	}
 	watch := pausetime.Start(p.pausedTime)
 	request := agent.Expansion{Task: task, Branch: x.Branch, Decisions: x.Decisions, Keep: x.Keep, Sampling: x.Sampling.Params, Hint: x.Hint}
@@ -119,7 +119,7 @@ func (p *Player) expand(ctx context.Context, task rollout.Task, from *search.Nod
 	var scored atomic.Int64
 	request.Scored = func(tokens int) { scored.Add(int64(tokens)) }
 	path, err := p.agent.Play(ctx, request)
-	out := expansionOutcome{Result: search.Result{Ticket: x.Ticket, Attempt: 1}, err: err}
+	out := expansionOutcome{Ticket: x.Ticket, Attempt: 1, err: err}
 	for _, c := range path {
 		out.Path = append(out.Path, search.Checkpoint{State: c.State, Branchable: c.Branchable, Replay: c.Replay})
 	}

@@ -101,13 +101,13 @@ func requireNote(t *testing.T, set *Set, want string) {
 }
 
 func naming(columns string) Config {
-	return Config{Options: Options{Columns: Columns{Pictures: columns}}}
+	return Config{Columns: Columns{Pictures: columns}}
 }
 
 func TestWhichPicturesTheModelSees(t *testing.T) {
 	parts := func(list string) string { return `{"messages": [{"role": "user", "content": [` + list + `]}]` }
 	const q = `{"type": "text", "text": "q"}`
-	templated := func(text string) Config { return Config{Options: Options{Columns: Columns{Prompt: text}}} }
+	templated := func(text string) Config { return Config{Columns: Columns{Prompt: text}} }
 	for _, c := range []struct {
 		name, row  string
 		config     Config

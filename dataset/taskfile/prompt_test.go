@@ -11,7 +11,7 @@ import (
 )
 
 func withPrompt(prompt string) Config {
-	return Config{Options: Options{Columns: Columns{Prompt: prompt}}}
+	return Config{Columns: Columns{Prompt: prompt}}
 }
 
 func TestPromptIsWhatTheUserMeant(t *testing.T) {

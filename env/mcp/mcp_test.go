@@ -143,7 +143,7 @@ func TestLostSessionIsAFailure(t *testing.T) {
 func TestOldSessionsAreEnded(t *testing.T) {
 	site, dir := newSite(t), t.TempDir()
 	process := func() env.Env {
-		e := open(t, mcp.Config{URL: site.URL, Config: remote.Config{Run: "7"}})
+		e := open(t, mcp.Config{URL: site.URL, Run: "7"})
 		require.NoError(t, e.Abilities().Leases(t.Context(), dir))
 		return e
 	}
@@ -167,7 +167,7 @@ func TestOldSessionsAreEnded(t *testing.T) {
 
 func TestCallOverItsTimeLimit(t *testing.T) {
 	site := newSite(t)
-	e := open(t, mcp.Config{URL: site.URL, Config: remote.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond, Grace: time.Hour}}})
+	e := open(t, mcp.Config{URL: site.URL, Limits: env.Limits{CallTime: 20 * time.Millisecond, Grace: time.Hour}})
 	s := start(t, e)
 	require.Equal(t, env.CauseToolTimeout, step(t, e, s, call("hang", `{}`)).Failure.Cause)
 	site.breaks.Store(true)
@@ -199,7 +199,7 @@ func TestProbeSaysWhatToDo(t *testing.T) {
 		"no final tool": {mcp.Config{URL: newSite(t).URL, FinalTools: []string{"submit"}}, `url: final_tools: the server has no tool "submit", only exit, hang, note`},
 		"no program":    {mcp.Config{Command: []string{"no-such-program"}}, "command: server no-such-program: start it"},
 		"no path":       {mcp.Config{URL: missing.URL}, "usually ends with /mcp"},
-		"slow":          {mcp.Config{Command: []string{"python3", "-c", "input(); input()"}, Config: remote.Config{RequestTime: 50 * time.Millisecond}}, "no answer within request_time (50ms)"},
+		"slow":          {mcp.Config{Command: []string{"python3", "-c", "input(); input()"}, RequestTime: 50 * time.Millisecond}, "no answer within request_time (50ms)"},
 		"it ends":       {mcp.Config{Command: []string{"python3", "-c", "import nothing_like_it"}}, "No module named 'nothing_like_it'"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -220,9 +220,9 @@ func TestConfig(t *testing.T) {
 	}{
 		"neither":   {mcp.Config{}, "command: is missing"},
 		"both":      {mcp.Config{Command: []string{"a"}, URL: "http://a"}, "use one of the two"},
-		"useless":   {mcp.Config{Command: []string{"a"}, Config: remote.Config{APIKeyEnv: "K"}}, "api_key_env: remove it"},
+		"useless":   {mcp.Config{Command: []string{"a"}, APIKeyEnv: "K"}, "api_key_env: remove it"},
 		"no scheme": {mcp.Config{URL: "localhost:8000"}, `write "http://localhost:8000"`},
-		"shared":    {mcp.Config{URL: "http://a", Config: remote.Config{Sessions: -1, Ignore: "("}}, "sessions: -1 is negative\nignore:"},
+		"shared":    {mcp.Config{URL: "http://a", Sessions: -1, Ignore: "("}, "sessions: -1 is negative\nignore:"},
 	} {
 		t.Run(name, func(t *testing.T) { require.ErrorContains(t, c.config.Validate(), c.want) })
 	}

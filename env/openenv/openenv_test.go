@@ -73,7 +73,7 @@ func TestSuite(t *testing.T) {
 
 func TestRepliesAreActions(t *testing.T) {
 	s := &openenvtest.Server{}
-	e := open(t, s, openenv.Config{System: "Play.", Config: remote.Config{Exceptions: "show"}})
+	e := open(t, s, openenv.Config{System: "Play.", Exceptions: "show"})
 	start := begin(t, e)
 	require.Equal(t, []rollout.Message{rollout.System("Play."), rollout.User("say words")}, start.Messages)
 	require.Equal(t, map[string]any{"level": 2.0, "unknown": "x", "seed": 3.0}, s.Resets[0])
@@ -177,7 +177,7 @@ func TestFewSessions(t *testing.T) {
 	for name, sessions := range map[string]int{"the job knows": 2, "the server says so": 0} {
 		t.Run(name, func(t *testing.T) {
 			s := &openenvtest.Server{Capacity: 2}
-			e := open(t, s, openenv.Config{Config: remote.Config{Sessions: sessions}})
+			e := open(t, s, openenv.Config{Sessions: sessions})
 			var wg sync.WaitGroup
 			errs := make([]error, 8)
 			for i := range errs {
@@ -211,7 +211,7 @@ func TestALateStepIsScoredOnlyIfTheJobSaysThatTheModelCausesIt(t *testing.T) {
 // A step without an end is the fault of the action only if the server answers other requests.
 func TestStepOverItsTimeLimit(t *testing.T) {
 	s := &openenvtest.Server{}
-	e := open(t, s, openenv.Config{Config: remote.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond, Grace: time.Hour}}})
+	e := open(t, s, openenv.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond, Grace: time.Hour}})
 	first, second := begin(t, e).Session, begin(t, e).Session
 	tr := step(t, e, first, rollout.Text{Content: "hang"})
 	require.Equal(t, rollout.StopTimeLimit, tr.Stop)

@@ -17,7 +17,7 @@ func TestAWaitCountsForWhatHoldsTheWorker(t *testing.T) {
 		h := &Host{slots: []*slot{s}}
 		h.job = h
 		send := func(a account.Activity) *call {
-			c := &call{home: s, holding: holding{activity: a}}
+			c := &call{home: s, activity: a}
 			require.NoError(t, h.queue(c))
 			return c
 		}
@@ -38,7 +38,7 @@ func TestAWaitCountsForWhatHoldsTheWorker(t *testing.T) {
 		h.readCaller(s, p, []byte(`{"id": 3,"ok":{}}`))
 		require.Equal(t, account.Times{account.Waiting: 3 * time.Second}, step.others, "the caller was sampling")
 
-		require.NoError(t, h.queue(&call{home: s, together: true, holding: holding{activity: account.Reward}}))
+		require.NoError(t, h.queue(&call{home: s, together: true, activity: account.Reward}))
 		step = send(account.Environment)
 		time.Sleep(2 * time.Second)
 		h.readCaller(s, p, []byte(`{"held": 2, "by": 4}`))

@@ -189,7 +189,7 @@ func TestRewardsThatDoNotAskForPictures(t *testing.T) {
 	assert.Equal(t, []any{1.0, 1.0}, results(t, r.Score(t.Context(), all)))
 
 	sent := sample{Row: taskWithColumns(t).Row}
-	(&scorer{loadedReward: loadedReward{Names: []string{"response"}}}).prepareRow(&sent, taskWithColumns(t))
+	(&scorer{Names: []string{"response"}}).prepareRow(&sent, taskWithColumns(t))
 	assert.JSONEq(t, `{"images":[{"bytes":"","path":null},{"bytes":"","path":"b.png"}],"text_":""}`, string(sent.Row))
 
 	all[0].Task.Row = json.RawMessage(`{"pictures": 5}`)

@@ -137,7 +137,7 @@ func TestOtherPartsAreNotSent(t *testing.T) {
 	from := twoTurns()
 	from.Notes, from.TurnAgents = []string{"note"}, []string{"solver"}
 	var to sample
-	(&scorer{loadedReward: loadedReward{Parts: []string{partAnswer}}}).addParts(&to, from)
+	(&scorer{Parts: []string{partAnswer}}).addParts(&to, from)
 	want := []rollout.Message{rollout.Assistant(""), rollout.User(""), rollout.Assistant("4")}
 	assert.Equal(t, sample{Prompt: []rollout.Message{}, Completion: want}, to)
 }

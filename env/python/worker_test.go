@@ -3,6 +3,7 @@ package python_test
 import (
 	"bufio"
 	"encoding/json"
+	"maps"
 	"os"
 	"os/exec"
 	"strings"
@@ -66,9 +67,7 @@ func (w *worker) send(op string, fields object) int {
 	w.t.Helper()
 	w.frames++
 	frame := object{"id": w.frames, "op": op, "limit": 60}
-	for key, value := range fields {
-		frame[key] = value
-	}
+	maps.Copy(frame, fields)
 	require.NoError(w.t, w.write.Encode(frame))
 	return w.frames
 }

@@ -92,7 +92,7 @@ func TestOpenEnvServer(t *testing.T) {
 	url := serve(t, "openenv", "openenv_games.py")
 	five := rollout.Task{ID: "five", Meta: json.RawMessage(`{"secret":5,"unknown":1}`)}
 	guess := func(t *testing.T) env.Env {
-		e, err := openenv.New(openenv.Config{URL: url + "/guess", Config: remote.Config{Exceptions: "show"}})
+		e, err := openenv.New(openenv.Config{URL: url + "/guess", Exceptions: "show"})
 		return opened(t, e, err)
 	}
 	t.Run("text", func(t *testing.T) {

@@ -37,8 +37,8 @@ func TestTheRewardOfAJudgeOnAScaleFromOneToFive(t *testing.T) {
 			}))
 			defer server.Close()
 			r, err := Judge(t.Context(), JudgeConfig{
-				ChatAPI: ChatAPI{URL: server.URL, Model: "m"},
-				Rubric:  "Is it right?", Scale: []float64{1, 5}, Columns: []string{"level"},
+				URL: server.URL, Model: "m",
+				Rubric: "Is it right?", Scale: []float64{1, 5}, Columns: []string{"level"},
 			})
 			require.NoError(t, err)
 			got := r.Score(t.Context(), []Sample{{Task: rollout.Task{Row: c.row}, Turns: []int{0, 3}}})[0]
@@ -63,7 +63,7 @@ func TestAJudgeWithoutAValidScoreIsAskedAgain(t *testing.T) {
 			_, _ = fmt.Fprintf(w, `{"choices": [{"message": {"content": %q}, "finish_reason": "stop"}]}`, answer)
 		}))
 		t.Cleanup(server.Close)
-		r, err := Judge(t.Context(), JudgeConfig{ChatAPI: ChatAPI{URL: server.URL, Model: "m"}, Rubric: "Is it right?", Scale: []float64{1, 5}})
+		r, err := Judge(t.Context(), JudgeConfig{URL: server.URL, Model: "m", Rubric: "Is it right?", Scale: []float64{1, 5}})
 		require.NoError(t, err)
 		asked.Store(0) // without the probe
 		got := r.Score(t.Context(), []Sample{{}})[0]

@@ -44,7 +44,7 @@ func (j smallJudge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (j smallJudge) score(t *testing.T, s Sample) (score Score, read string) {
 	server := httptest.NewServer(j)
 	defer server.Close()
-	r, err := Judge(t.Context(), JudgeConfig{ChatAPI: ChatAPI{URL: server.URL}, Rubric: "Is it right?"})
+	r, err := Judge(t.Context(), JudgeConfig{URL: server.URL, Rubric: "Is it right?"})
 	require.NoError(t, err)
 	score = r.Score(t.Context(), []Sample{s})[0]
 	require.NoError(t, r.Close())

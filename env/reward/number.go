@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -106,8 +107,8 @@ var (
 // the next line must be alone there, because it can also begin a list.
 func statedNumber(text string) *number {
 	found, rest := announced.FindAllStringIndex(text, -1), len(text)
-	for i := len(found) - 1; i >= 0; i-- {
-		from, to := found[i][0], found[i][1]
+	for _, f := range slices.Backward(found) {
+		from, to := f[0], f[1]
 		line, _, _ := strings.Cut(text[to:min(to+2*largest, rest)], "\n")
 		rest = from // each part of the text is read once
 		sameLine := !strings.Contains(text[from:to], "\n")
@@ -195,16 +196,16 @@ func lastNumber(text string) *number {
 		at := strings.LastIndexByte(text, '\n') + 1
 		line := plain(listItem.ReplaceAllString(text[at:], "$1"))
 		found := numeral.FindAllStringSubmatchIndex(line, -1)
-		for i := len(found) - 1; i >= 0; i-- {
-			before, after := end(line[:found[i][0]]), line[found[i][1]:]
+		for _, f := range slices.Backward(found) {
+			before, after := end(line[:f[0]]), line[f[1]:]
 			if root.MatchString(before) || constant.MatchString(after) {
 				return nil // the number is a part of something like 2√3
 			}
-			if !inName.MatchString(before + line[found[i][0]:found[i][0]+1]) {
-				if continuesTerm(after) || endsFormula(line[:found[i][3]]) {
+			if !inName.MatchString(before + line[f[0]:f[0]+1]) {
+				if continuesTerm(after) || endsFormula(line[:f[3]]) {
 					return nil
 				}
-				return parseNumber(line, found[i])
+				return parseNumber(line, f)
 			}
 		}
 		text = text[:max(at-1, 0)]

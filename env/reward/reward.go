@@ -3,6 +3,7 @@ package reward
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"focus/rollout"
 )
@@ -127,8 +128,8 @@ func (s Sample) Answer() string {
 	if s.Chosen != nil {
 		return *s.Chosen
 	}
-	for i := len(s.Completion) - 1; i >= 0; i-- {
-		if m := s.Completion[i]; m.Role == rollout.RoleAssistant {
+	for _, m := range slices.Backward(s.Completion) {
+		if m.Role == rollout.RoleAssistant {
 			return m.Whole().Content
 		}
 	}

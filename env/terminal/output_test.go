@@ -24,8 +24,8 @@ func TestOutputText(t *testing.T) {
 		{name: "too long only as text", output: "abc\x00\x00xyz", want: "abc\n[4 bytes are left out]\nxyz"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := sandbox.Result{Output: []byte(c.output)}
-			r.Omitted = c.omitted
+			r := sandbox.Result{Output: []byte(c.output),
+				Omitted: c.omitted}
 			assert.Equal(t, c.want, outputText(r, 8))
 		})
 	}
@@ -51,7 +51,7 @@ func TestARowListsTheFilesNearTheRoot(t *testing.T) {
 
 func TestTheLastChangeOfAPathCounts(t *testing.T) {
 	after := func(parent *point, files *rollout.Files) *point {
-		return &point{parent: parent, answer: answer{Files: files}}
+		return &point{parent: parent, Files: files}
 	}
 	before := after(&point{}, &rollout.Files{Written: []string{"/earlier"}})
 	p := after(before, &rollout.Files{Written: []string{"/a", "/c"}, Deleted: []string{"/b"}, More: 2})

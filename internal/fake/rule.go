@@ -52,7 +52,7 @@ func (r Rule) Validate() error {
 func ParseRule(text string) (Rule, error) {
 	name, rest, _ := strings.Cut(text, ",")
 	r := Rule{Fault: Fault(name)}
-	for _, part := range strings.Split(rest, ",") {
+	for part := range strings.SplitSeq(rest, ",") {
 		if part == "" {
 			continue
 		}

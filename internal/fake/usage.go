@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"text/tabwriter"
 )
 
@@ -20,11 +21,12 @@ delay=3s, retry_after=2. The faults:
 // writeUsage writes the help in the format of the other commands of focus.
 func writeUsage(w io.Writer, flags *flag.FlagSet) error {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	text := description
+	var text strings.Builder
+	text.WriteString(description)
 	for _, f := range Faults() {
-		text += fmt.Sprintf("  %-18s %s\n", f, f.Sentence())
+		text.WriteString(fmt.Sprintf("  %-18s %s\n", f, f.Sentence()))
 	}
-	text += "\nUsage:\n  focus fake-server [flags]\n\nFlags:\n"
+	text.WriteString("\nUsage:\n  focus fake-server [flags]\n\nFlags:\n")
 	flags.VisitAll(func(f *flag.Flag) {
 		kind, usage := flag.UnquoteUsage(f)
 		value := f.DefValue
@@ -34,9 +36,9 @@ func writeUsage(w io.Writer, flags *flag.FlagSet) error {
 		if !slices.Contains([]string{"", "0", "0s", "false"}, f.DefValue) {
 			usage += " (default " + value + ")"
 		}
-		text += fmt.Sprintf("      --%s %s\t%s\n", f.Name, kind, usage)
+		text.WriteString(fmt.Sprintf("      --%s %s\t%s\n", f.Name, kind, usage))
 	})
-	if _, err := io.WriteString(table, text+"  -h, --help\thelp for fake-server\n"); err != nil {
+	if _, err := io.WriteString(table, text.String()+"  -h, --help\thelp for fake-server\n"); err != nil {
 		return err
 	}
 	return table.Flush()

@@ -1,7 +1,6 @@
 package sandbox_test
 
 import (
-	"archive/tar"
 	"fmt"
 	"io"
 	"log"
@@ -30,7 +29,7 @@ func imageWith(t *testing.T, h *sandbox.Host, files map[string]string) sandbox.I
 	defer server.Close()
 	var layer []sandboxtest.File
 	for path, content := range files {
-		layer = append(layer, sandboxtest.File{Header: tar.Header{Name: path, Mode: 0o644}, Content: content})
+		layer = append(layer, sandboxtest.File{Name: path, Mode: 0o644, Content: content})
 	}
 	ref, err := name.ParseReference(server.Listener.Addr().String() + "/files")
 	require.NoError(t, err)

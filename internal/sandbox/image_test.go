@@ -59,7 +59,7 @@ func TestImagesOfARegistry(t *testing.T) {
 	defer server.Close()
 	at := server.Listener.Addr().String()
 	file := func(name string, uid int) sandboxtest.File {
-		return sandboxtest.File{Header: tar.Header{Name: name, Mode: 0o644, Uid: uid}}
+		return sandboxtest.File{Name: name, Mode: 0o644, Uid: uid}
 	}
 	lower := sandboxtest.Layer(t, file("app/gone", 0), file("app/d/old", 0), file("app/far", 200000))
 	pull := func(repository, user string, files ...sandboxtest.File) (sandbox.Image, error) {
@@ -96,7 +96,7 @@ func TestImagesOfARegistry(t *testing.T) {
 
 	_, err = pull("up", "", file("../out", 0))
 	require.Error(t, err)
-	_, _ = pull("link", "", sandboxtest.File{Header: tar.Header{Name: "l", Typeflag: tar.TypeSymlink, Linkname: outside}}, file("l/out", 0))
+	_, _ = pull("link", "", sandboxtest.File{Name: "l", Typeflag: tar.TypeSymlink, Linkname: outside}, file("l/out", 0))
 	require.NoFileExists(t, outside+"/out")
 
 	user, err := pull("user", "user")

@@ -232,19 +232,19 @@ func TestLimitsUnderLandlock(t *testing.T) {
 			t.Run(c.name+"/"+l.name, func(t *testing.T) {
 				command := bash(l.script)
 				command.Time = l.time
-				r, err := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Memory: 128 << 20, Disk: 1 << 20}}).Run(t.Context(), command)
+				r, err := open(t, h, sandbox.Spec{Memory: 128 << 20, Disk: 1 << 20}).Run(t.Context(), command)
 				require.NoError(t, err)
 				assert.Equal(t, l.want, r.Limit, "%s", r.Output)
 			})
 		}
 		t.Run(c.name+"/files in a closed folder", func(t *testing.T) {
-			b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Disk: 1 << 20}})
+			b := open(t, h, sandbox.Spec{Disk: 1 << 20})
 			_, err := b.Run(t.Context(), bash("head -c 900000 /dev/zero | tee /tmp/a >/tmp/b; chmod 0 /tmp"))
 			assert.ErrorIs(t, err, sandbox.ErrEnded)
 		})
 		t.Run(c.name+"/too many processes", func(t *testing.T) {
 			// With a user of its own, the kernel refuses the fork, as with namespaces. dash then ends.
-			b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Processes: 32}})
+			b := open(t, h, sandbox.Spec{Processes: 32})
 			r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{"sh", "-c", "for i in $(seq 60); do sleep 100 & done; wait"}})
 			require.NoError(t, err)
 			assert.True(t, r.Limit == sandbox.LimitProcesses || strings.Contains(string(r.Output), "fork"), "%v: %s", r.Limit, r.Output)
@@ -256,7 +256,7 @@ func TestLimitsUnderLandlock(t *testing.T) {
 func TestTheInitProcessUnderLandlockOutlivesAFullTableOfProcesses(t *testing.T) {
 	python := findPython(t)
 	h := landlockHost(t, nil, t.TempDir(), sandbox.LandlockOptions{})
-	b := open(t, h, sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths(), Limits: sandbox.Limits{Processes: 32}})
+	b := open(t, h, sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths(), Processes: 32})
 	const fills = "import os, time\ntry:\n    for _ in range(50): os.fork() or time.sleep(100)\nexcept OSError: pass\nwhile True: print(os.listdir('/tmp'))"
 	r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{python.RealExecutable, "-S", "-c", fills}, Time: time.Second / 4})
 	require.NoError(t, err)
@@ -270,7 +270,7 @@ func TestAForkBombThatFillsItsContainerIsTheModelsFault(t *testing.T) {
 		t.Skip("it needs a container of its own with a low limit of processes")
 	}
 	h := landlockHost(t, nil, t.TempDir(), sandbox.LandlockOptions{SameUser: true})
-	b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Processes: 40}})
+	b := open(t, h, sandbox.Spec{Processes: 40})
 	const bomb = "import os\nwhile True:\n    try: os.fork() or os.setsid()\n    except OSError: pass"
 	r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{"python3", "-S", "-c", bomb}})
 	require.NoError(t, err)

@@ -167,7 +167,7 @@ func testLimits(t *testing.T, h *sandbox.Host) {
 		{"a path without end", "for i in {1..40}; do d=$(printf %0100d 0); mkdir $d; cd $d; done", 0, "", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Memory: 256 << 20, Disk: 8 << 20}})
+			b := open(t, h, sandbox.Spec{Memory: 256 << 20, Disk: 8 << 20})
 			defer b.Close()
 			r, err := b.Shell(t.Context(), c.command, c.time, 0)
 			if c.ends {
@@ -196,7 +196,7 @@ func testLimits(t *testing.T, h *sandbox.Host) {
 		require.Empty(t, r.Limit)
 	})
 	t.Run("processes", func(t *testing.T) {
-		b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Processes: 40}})
+		b := open(t, h, sandbox.Spec{Processes: 40})
 		r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{"sh", "-c", "for i in $(seq 60); do sleep 100 & done"}})
 		require.NoError(t, err)
 		require.Contains(t, string(r.Output), "fork")
@@ -217,12 +217,12 @@ func TestCommandsSeeTheCoresOfTheirSandbox(t *testing.T) {
 		{"more than the machine has", 1e6, runtime.NumCPU()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{CPUs: c.cpus}})
+			b := open(t, h, sandbox.Spec{CPUs: c.cpus})
 			require.Equal(t, fmt.Sprintln(c.want), sh(t, b, "nproc"))
 		})
 	}
 	t.Run("commands that run at once", func(t *testing.T) {
-		spec := sandbox.Spec{Limits: sandbox.Limits{CPUs: 1}}
+		spec := sandbox.Spec{CPUs: 1}
 		const show = "grep Cpus_allowed_list /proc/self/status"
 		waiting := open(t, h, spec)
 		sh(t, waiting, "sleep 100 &")

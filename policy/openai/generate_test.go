@@ -29,7 +29,7 @@ func TestHiddenReasoningReachesTheLimitAndNotTheWindow(t *testing.T) {
 				_, _ = fmt.Fprintf(w, `{"choices": [{"message": {"content": "It"}, "finish_reason": "length"}], "usage": {"completion_tokens": %d}}`, tc.spent)
 			}))
 			t.Cleanup(api.Close)
-			p, err := Open(Config{API: API{URL: api.URL, Model: "m"}})
+			p, err := Open(Config{URL: api.URL, Model: "m"})
 			require.NoError(t, err)
 			a, err := agent.New(agent.Config{Policy: p, Env: reply.Env{}, Parser: native{p.words}, MaxTokens: 512})
 			require.NoError(t, err)

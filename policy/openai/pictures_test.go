@@ -15,7 +15,7 @@ import (
 
 func TestPromptsTellPicturesOfOneSizeApart(t *testing.T) {
 	slowtest.Mark(t)
-	p, err := Open(Config{API: API{URL: "http://127.0.0.1:1", Model: "m"}})
+	p, err := Open(Config{URL: "http://127.0.0.1:1", Model: "m"})
 	require.NoError(t, err)
 	variant, err := p.withFields(map[string]json.RawMessage{"tool_choice": []byte(`"none"`)})
 	require.NoError(t, err)

@@ -20,7 +20,7 @@ func TestAReplyOfTheAPIIsCutAtItsStopString(t *testing.T) {
 		_, _ = io.WriteString(w, `{"choices": [{"message": {"reasoning_content": "then </code>", "content": " f()\n</code>. More"}, "finish_reason": "stop"}]}`)
 	}))
 	t.Cleanup(api.Close)
-	p, err := Open(Config{API: API{URL: api.URL, Model: "m"}})
+	p, err := Open(Config{URL: api.URL, Model: "m"})
 	require.NoError(t, err)
 	a, err := agent.New(agent.Config{Policy: p, Env: reply.Env{}, Parser: native{p.words}})
 	require.NoError(t, err)

@@ -258,7 +258,7 @@ func (p *prober) showsReasoning() bool {
 }
 
 func showsAll(text, words string) bool {
-	for _, w := range strings.Fields(words) {
+	for w := range strings.FieldsSeq(words) {
 		if !strings.Contains(text, w) {
 			return false
 		}

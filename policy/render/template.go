@@ -169,9 +169,7 @@ func (t *Template) Hash() string { return t.hash }
 // render renders messages and, if next is true, the prompt for the next reply.
 func (t *Template) render(messages []jinja.Value, tools jinja.Value, next jinja.Bool) (jinja.Output, error) {
 	vars := jinja.Vars{"messages": jinja.NewList(t.withSchema(messages)...), "tools": tools, "add_generation_prompt": next}
-	for name, v := range t.vars {
-		vars[name] = v
-	}
+	maps.Copy(vars, t.vars)
 	tmpl := t.plain
 	if tools != jinja.None {
 		tmpl = t.forTools

@@ -40,7 +40,7 @@ func TestAttempterSendsOnceAndCountsTheResult(t *testing.T) {
 
 func TestAttempterAsksForThePromptAtFirstAndThenSeldom(t *testing.T) {
 	a := &attempter{echoFirst: 2, echoEvery: 3}
-	s := &probeResult{Capabilities: Capabilities{Echo: true, NamesIDs: true}}
+	s := &probeResult{Echo: true, NamesIDs: true}
 	var echoed []int64
 	for n := int64(1); n <= 9; n++ {
 		if a.wantsEcho(s, n) {

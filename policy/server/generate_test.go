@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -224,9 +225,7 @@ func replaceIDs(a answer, ids ...rollout.TokenID) {
 		fresh = vllmAnswer(&asked{Prompt: prompt, MaxTokens: 0, ReturnIDs: true})
 	}
 	fresh.choice()["finish_reason"] = "stop"
-	for k, v := range fresh {
-		a[k] = v
-	}
+	maps.Copy(a, fresh)
 }
 
 func TestNotAReply(t *testing.T) {

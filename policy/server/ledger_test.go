@@ -12,7 +12,6 @@ import (
 	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/internal/pool"
-	update "focus/policy/internal/weights"
 )
 
 // probedLedger returns a ledger with the replicas a and b, on which a probe has found this label.
@@ -36,7 +35,7 @@ func (l *ledger) states() string {
 	return strings.Join(states, " ")
 }
 
-func labelled(name string) observedState { return observedState{Label: update.Label{Name: name}} }
+func labelled(name string) observedState { return observedState{Name: name} }
 
 func TestLedgerTellsAnUpdateFromARestart(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -76,7 +75,7 @@ func TestLedgerKeepsAReplicaThatLeavesAndReturns(t *testing.T) {
 func TestLedgerGivesNoProofToAProcessThatRestartedDuringAnUpdate(t *testing.T) {
 	l, a, b := probedLedger(t, "base")
 	marked := func(mark string) observedState {
-		return observedState{Label: update.Label{Name: "base", Mark: mark, Trained: true}}
+		return observedState{Name: "base", Mark: mark, Trained: true}
 	}
 	earlier := map[*replica]observedState{a: marked("one"), b: marked("two")}
 	now := map[*replica]observedState{a: earlier[a], b: labelled("base")}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -194,9 +195,7 @@ func TestProbeRefuses(t *testing.T) {
 			if c.models != "" {
 				s.models = c.models
 			}
-			for path, body := range c.routes {
-				s.routes[path] = body
-			}
+			maps.Copy(s.routes, c.routes)
 			cfg := config(s.URL)
 			if c.config != nil {
 				c.config(&cfg)

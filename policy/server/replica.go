@@ -74,7 +74,7 @@ type replica struct {
 func newReplica(conn *dialect.Conn, dialectName, model string) *replica {
 	r := &replica{conn: conn, left: true, query: weightsQuery{lock: make(chan struct{}, 1)}}
 	id := dialect.Identity{Dialect: cmp.Or(dialect.Named(dialectName), dialect.VLLM()), Model: model}
-	r.probeResult.Store(&probeResult{Capabilities: Capabilities{Echo: true}, id: id})
+	r.probeResult.Store(&probeResult{Echo: true, id: id})
 	r.repeats.suspect()
 	return r
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 
-	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
 
@@ -64,7 +63,7 @@ func (l *ledger) observe(r *replica, s observedState) {
 // so a slow reply of v2 that comes after one of v3 is no step back.
 func (l *ledger) observeIfNew(r *replica, label string) {
 	if !l.labels[label] {
-		l.observe(r, observedState{Label: update.Label{Name: label}})
+		l.observe(r, observedState{Name: label})
 	}
 }
 

@@ -242,8 +242,8 @@ func (t *compressed) rows(as [][]float64, omegas []float64) []row {
 func (c *Credit) value(t comparison, v []float64) {
 	for i := range t.edges {
 		e, ahead := &t.edges[i], v[i]
-		for j := len(e.run) - 1; j >= 0; j-- {
-			n, x := e.run[j], ahead
+		for _, v := range slices.Backward(e.run) {
+			n, x := v, ahead
 			if t.valued(c.tree, n) {
 				c.parts[n].Value, c.parts[n].Leaves = &x, e.leaves
 			}

@@ -20,7 +20,7 @@ type sketch struct {
 // parent, the node is below the root. "=?" is a masked leaf, and without "=" it
 // is an inner node.
 func draw(lines ...string) *sketch {
-	s := &sketch{Tree: Tree{Nodes: []Node{{Parent: NoParent}}}, names: []string{"ε"}, at: map[string]int{"ε": 0}}
+	s := &sketch{Nodes: []Node{{Parent: NoParent}}, names: []string{"ε"}, at: map[string]int{"ε": 0}}
 	for _, line := range lines {
 		n := Node{Turns: 1, Tokens: 1}
 		name, reward, scored := strings.Cut(line, "=")
@@ -54,7 +54,7 @@ type named map[string]float64
 
 func (w named) each(visit func(name string, want float64)) {
 	for names, want := range w {
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			visit(name, want)
 		}
 	}
@@ -111,7 +111,7 @@ func check(t *testing.T, cases []worked) {
 				require.InDelta(t, want, c.Nodes[w.tree.at[name]].Omega, precision, "ω of %s", name)
 			})
 			for names, want := range w.rows {
-				for _, leaf := range strings.Fields(names) {
+				for leaf := range strings.FieldsSeq(names) {
 					require.InDeltaSlice(t, want, rowOf(t, c, w.tree.at[leaf]).advantages, precision, "row of %s", leaf)
 				}
 			}

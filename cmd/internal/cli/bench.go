@@ -132,7 +132,7 @@ func (o *benchOptions) run(c *cobra.Command) (err error) {
 	}
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM) // so that the large files are removed
 	defer stop()
-	report := benchReport{Report: bench.Report{Machine: bench.ThisMachine()}}
+	report := benchReport{Machine: bench.ThisMachine()}
 	report.Batches, err = batches.Run(ctx, batches.Config{Config: o.Config.Config, Speed: o.speed})
 	if err == nil {
 		report.Whole, err = wholejobs.Run(ctx, o.Config)

@@ -56,17 +56,18 @@ func (p parsed) write(w io.Writer, text string) error {
 	part("calls", strings.Join(calls, "\n"))
 	var attempts []string
 	for _, a := range p.Attempts {
-		line := fmt.Sprintf("bytes %d to %d: %s", a.Start, a.End, a.Status)
+		var line strings.Builder
+		line.WriteString(fmt.Sprintf("bytes %d to %d: %s", a.Start, a.End, a.Status))
 		if a.Name != "" {
-			line += ", " + a.Name
+			line.WriteString(", " + a.Name)
 		}
 		if a.Reason != "" {
-			line += fmt.Sprintf(", %s: %q", a.Reason, text[a.Start:min(a.End, len(text))])
+			line.WriteString(fmt.Sprintf(", %s: %q", a.Reason, text[a.Start:min(a.End, len(text))]))
 		}
 		for _, l := range a.Accepted {
-			line += ", accepted by " + string(l)
+			line.WriteString(", accepted by " + string(l))
 		}
-		attempts = append(attempts, line)
+		attempts = append(attempts, line.String())
 	}
 	part("attempts", strings.Join(attempts, "\n"))
 	part("message to the model", p.Feedback)

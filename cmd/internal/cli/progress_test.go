@@ -6,7 +6,6 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 
 	"github.com/stretchr/testify/require"
@@ -16,10 +15,9 @@ import (
 // would then show a new line every second.
 func TestProgressFitsTheTerminal(t *testing.T) {
 	now := rundir.Progress{
-		Elapsed: 4000, Rollouts: 100_000, InFlight: 2048, Tally: tally.Tally{
-			Finished: 51_300, Turns: 1_000_000, Tokens: 90_000_000,
-			Scored: 50_000, Solved: 20_000, Failures: map[string]int{"connection": 120, "timeout": 40},
-		},
+		Elapsed: 4000, Rollouts: 100_000, InFlight: 2048,
+		Finished: 51_300, Turns: 1_000_000, Tokens: 90_000_000,
+		Scored: 50_000, Solved: 20_000, Failures: map[string]int{"connection": 120, "timeout": 40},
 	}
 	for _, width := range []int{200, 80, 40, 20, 5, 1} {
 		var out bytes.Buffer

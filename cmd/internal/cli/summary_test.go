@@ -13,14 +13,13 @@ import (
 
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/rollout"
 )
 
 // After a second Ctrl-C the counters have more rollouts than the files.
 func TestTheSummaryOfAStoppedRunSaysWhatTheFilesHave(t *testing.T) {
-	s := job.Summary{Progress: rundir.Progress{Dropped: 36, Tally: tally.Tally{Finished: 616}}, Stopped: true, Verified: dataset.Report{RunID: "a", Rollouts: 328}}
+	s := job.Summary{Dropped: 36, Finished: 616, Stopped: true, Verified: dataset.Report{RunID: "a", Rollouts: 328}}
 	var b bytes.Buffer
 	require.NoError(t, PrintSummary(&b, s, false))
 	require.Contains(t, b.String(), "the files have 328 of the 616 rollouts that are counted above")
@@ -35,14 +34,14 @@ func TestTheSummaryOfAStoppedRunSaysWhatTheFilesHave(t *testing.T) {
 }
 
 func TestTheSummaryLeadsWithTheResult(t *testing.T) {
-	s := job.Summary{Written: rundir.Written{Groups: 2, Flat: 1}, Progress: rundir.Progress{Tally: tally.Tally{Finished: 4, Scored: 4, Solved: 3, Reward: 3}}}
+	s := job.Summary{Groups: 2, Flat: 1, Finished: 4, Scored: 4, Solved: 3, Reward: 3}
 	var b bytes.Buffer
 	require.NoError(t, PrintSummary(&b, s, false))
 	require.Regexp(t, `^reward +mean 0.750;.*\nrollouts +4 in 2 groups.*\ngroups +1 of 2 with zero variance`, b.String())
 }
 
 func TestTheSummaryCountsReplayedCalls(t *testing.T) {
-	s := job.Summary{Progress: rundir.Progress{Tally: tally.Tally{ReplayedCalls: 7}}}
+	s := job.Summary{ReplayedCalls: 7}
 	var text, asJSON bytes.Buffer
 	require.NoError(t, PrintSummary(&text, s, false))
 	require.Regexp(t, `\nreplayed +7 calls, `, text.String())

@@ -76,7 +76,7 @@ func (l *ledger) join(h hello, now time.Time) *member {
 	if m := l.members[h.Member]; m != nil {
 		return m
 	}
-	m := &member{status: status{State: stateJoining}, worker: &rundir.Worker{Name: h.Name}, lastReport: now}
+	m := &member{State: stateJoining, worker: &rundir.Worker{Name: h.Name}, lastReport: now}
 	if before := l.newest[h.Name]; before != nil {
 		m.worker = before.worker
 		// A worker that waits for a server joins again and again, and those members have nothing to count.

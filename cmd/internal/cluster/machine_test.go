@@ -9,13 +9,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job"
 	"focus/env/python"
 )
 
 func TestAWorkerNeedsTheVariablesThatTheCodeUses(t *testing.T) {
 	const code = `import acme; os.getenv("A_WEIGHT", 0); os.getenv("A_UNSET"); os.environ["HOME"]; sh("echo ${A_MODE}"); A_CONSTANT = 1`
-	a := Assignment{Part: job.Part{Machine: python.Machine{Variables: variablesIn(code, []string{"A_WEIGHT", "A_MODE", "A_CONSTANT", "HOME", "ACME_API_KEY", "B_API_KEY"})}}}
+	a := Assignment{Machine: python.Machine{Variables: variablesIn(code, []string{"A_WEIGHT", "A_MODE", "A_CONSTANT", "HOME", "ACME_API_KEY", "B_API_KEY"})}}
 	t.Setenv("A_MODE", "")
 	assert.ErrorContains(t, a.hasVariables(t.Context(), python.New(python.Config{})), "set ACME_API_KEY, A_WEIGHT here")
 }

@@ -25,7 +25,7 @@ func boxed(check func(rollout.Task) error) *job.Registry {
 	r := registry(answer)
 	config.Register(&r.Rewards, "boxed", "", func(d job.Deps, _ none) (job.Reward, error) {
 		elsewhere := d.Sandboxes.LeftToWorkers()
-		return job.Reward{Reward: reward.Reward{
+		return job.Reward{
 			Name: "boxed",
 			Score: func(_ context.Context, samples []reward.Sample) []reward.Score {
 				return slices.Repeat([]reward.Score{{Value: new(1.0)}}, len(samples))
@@ -38,8 +38,7 @@ func boxed(check func(rollout.Task) error) *job.Registry {
 					err = errors.Join(err, check(t))
 				}
 				return err
-			},
-		}}, nil
+			}}, nil
 	})
 	return r
 }

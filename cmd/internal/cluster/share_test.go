@@ -21,7 +21,7 @@ func TestSharesFollowTheDemandAndNeverExceedTheWhole(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, seed))
 	var all []*member
 	for i := range 4 {
-		all = append(all, &member{status: status{State: stateUp, Host: strconv.Itoa(i / 2)}})
+		all = append(all, &member{State: stateUp, Host: strconv.Itoa(i / 2)})
 	}
 	for range 1000 {
 		m, sum := all[random.IntN(len(all))], 0.0

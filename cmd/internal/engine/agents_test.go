@@ -264,7 +264,7 @@ func TestTheMistakeOfOnePlayerDoesNotSpareTheOther(t *testing.T) {
 	lost, won := scoredGame("xox", xo(0, 0)), scoredGame("xox", xo(1, 1))
 	won.Branch = "1"
 	estimator := credit.Estimator{Method: credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
-	e := &engine{Config: Config{CreditsMistakes: true}, filter: newFilter("", nil)}
+	e := &engine{CreditsMistakes: true, filter: newFilter("", nil)}
 	described, err := e.withAdvantages(&source{Source: &Source{}}, chainsOf(t, lost, won), findings{1: {Turn: 2}}, forAllAgents(estimator))
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)

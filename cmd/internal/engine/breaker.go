@@ -41,7 +41,7 @@ type GiveUp struct {
 // NewBreaker returns the breaker of a source. before has the source's counts from before the run was resumed.
 func NewBreaker[G any](limit GiveUp, before *tally.Tally) *Breaker[G] {
 	ended := before.Finished - before.Failed
-	b := &Breaker[G]{limit: limit.After, Results: Results{Plays: Streak{Good: ended}, Rewards: Streak{Good: ended - before.RewardBroke}}}
+	b := &Breaker[G]{limit: limit.After, Plays: Streak{Good: ended}, Rewards: Streak{Good: ended - before.RewardBroke}}
 	b.Searches.Good = ended
 	// Earlier groups count as good results of the estimator. Otherwise a resumed run could never get past
 	// one odd group.

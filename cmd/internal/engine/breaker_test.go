@@ -34,7 +34,7 @@ func TestBreakerScripts(t *testing.T) {
 	} {
 		b, f := Breaker[string]{limit: c.limit}, &rollout.Failure{}
 		var got []string
-		for _, word := range strings.Fields(c.script) {
+		for word := range strings.FieldsSeq(c.script) {
 			event, _, _ := strings.Cut(word, "[")
 			verdict, groups := b.Tripped, b.Due
 			switch event {

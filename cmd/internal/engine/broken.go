@@ -72,11 +72,12 @@ func lastReply(s *rollout.State) string {
 
 func quotedReply(reply rollout.Message) string {
 	reply = reply.Whole()
-	text := reply.Content
+	var text strings.Builder
+	text.WriteString(reply.Content)
 	for _, call := range reply.ToolCalls {
-		text += fmt.Sprintf("%s(%s)", call.Name, call.Arguments)
+		text.WriteString(fmt.Sprintf("%s(%s)", call.Name, call.Arguments))
 	}
-	return quotedEnds(text)
+	return quotedEnds(text.String())
 }
 
 // causesOfCode are the causes with which a user's reward itself has failed. The others are about a row, a picture or a

@@ -56,7 +56,7 @@ func TestABudgetIsChargedTheReplaysThatWereSaved(t *testing.T) {
 }
 
 func TestABranchFromWithinAnExpansionLeavesTheSessionToItsEnd(t *testing.T) {
-	picks := &script{left: tree{{Pick: search.Pick{Decisions: 2, Keep: true}}, from(1), root(), from(2)}}
+	picks := &script{left: tree{{Decisions: 2, Keep: true}, from(1), root(), from(2)}}
 	got := stairs{top: 3, strategy: search.Strategy{Name: "script", Passes: []search.Pass{{Allocator: picks}}}}.run(t)
 	assert.Equal(t, 2+3+3+1, got.calls)
 }

@@ -21,10 +21,9 @@ import (
 // scoredBy adds a reward to the job.
 func scoredBy(weight float64, score func([]reward.Sample) []reward.Score) setting {
 	return func(j *job) {
-		j.source.Rewards = append(j.source.Rewards, engine.Reward{Weight: weight, Reward: reward.Reward{
+		j.source.Rewards = append(j.source.Rewards, engine.Reward{Weight: weight,
 			Name:  fmt.Sprint("reward", len(j.source.Rewards)),
-			Score: func(_ context.Context, samples []reward.Sample) []reward.Score { return score(samples) },
-		}})
+			Score: func(_ context.Context, samples []reward.Sample) []reward.Score { return score(samples) }})
 	}
 }
 
@@ -269,7 +268,7 @@ func TestARewardThatIsCancelledGivesNoZero(t *testing.T) {
 			<-ctx.Done()
 			return []reward.Score{{Failure: raised}}
 		}
-		j.source.Rewards = []engine.Reward{{Weight: 1, Reward: reward.Reward{Score: waits}}}
+		j.source.Rewards = []engine.Reward{{Weight: 1, Score: waits}}
 	}, onErrorZero)
 	assert.ErrorIs(t, j.handedBack, engine.ErrDropped)
 	assert.Empty(t, j.rows.Samples)

@@ -14,7 +14,6 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/engine/rewind"
-	"focus/internal/client/chatapi"
 	"focus/rollout"
 	"focus/search"
 )
@@ -59,7 +58,7 @@ func judgedBy(t *testing.T, status int, answer string) setting {
 	server.Start()
 	t.Cleanup(server.Close)
 	return func(j *job) {
-		judge, err := rewind.NewJudge(rewind.JudgeConfig{Config: chatapi.Config{URL: server.URL, Model: "m", Retries: -1}})
+		judge, err := rewind.NewJudge(rewind.JudgeConfig{URL: server.URL, Model: "m", Retries: -1})
 		assert.NoError(t, err)
 		j.config.Judge = judge
 		j.source.Solution = func(rollout.Task) string { return solution }

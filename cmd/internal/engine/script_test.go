@@ -96,7 +96,7 @@ type tree []edge
 func root(moves ...move) edge { return from(search.Root, moves...) }
 
 func from(node search.NodeID, moves ...move) edge {
-	return edge{Pick: search.Pick{From: node, Decisions: len(moves)}, moves: moves}
+	return edge{From: node, Decisions: len(moves), moves: moves}
 }
 
 func apart(e edge) edge {

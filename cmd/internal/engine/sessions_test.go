@@ -12,7 +12,7 @@ import (
 
 func TestTheOldestTreeGetsAPlaceFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &engine{Config: Config{Concurrency: 2, LimitsSessions: true}}
+		e := &engine{Concurrency: 2, LimitsSessions: true}
 		from := &source{}
 		var trees [4]*openGroup
 		for i := range trees {

@@ -56,7 +56,7 @@ func playWatched(t *testing.T, see func(agent.Expansion)) {
 	log, err := replies.Open(t.TempDir(), replies.Header{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, log.Close()) }()
-	e := &engine{Config: Config{Log: log, Growth: &Growth{Weight: OwnProcesses}}, governor: &governor{}}
+	e := &engine{Log: log, Growth: &Growth{Weight: OwnProcesses}, governor: &governor{}}
 	e.governor.tries.onSettled = func() {}
 	from := &source{Source: &Source{Player: foreign(func(_ context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
 		see(x)

@@ -82,10 +82,10 @@ func TestTheSummarySaysWhatBoundedTheJob(t *testing.T) {
 					return outageEnv{e, func() error { time.Sleep(c.step); return nil }}, err
 				})
 				Register(&r.Rewards, Kind{Name: "http", Faster: tally.Change("raise", "reward.connections", "")}, func(Deps, none) (Reward, error) {
-					return Reward{Weight: 1, Reward: reward.Reward{Name: "length", Score: func(ctx context.Context, s []reward.Sample) []reward.Score {
+					return Reward{Weight: 1, Name: "length", Score: func(ctx context.Context, s []reward.Sample) []reward.Score {
 						time.Sleep(c.score)
 						return new(calls).length(ctx, s)
-					}}}, nil
+					}}, nil
 				})
 				l := opened(t, r, job, "policy={kind: server}", "env={kind: python}", "reward={kind: http}", "warnings.env-reward-unused=ignore", fmt.Sprint("run.concurrency=", cmp.Or(c.concurrency, 8)))
 				l.starved = func() bool { return c.starved }

@@ -47,7 +47,7 @@ type loss struct {
 }
 
 func lossOfRollouts(code notice.Code, subject string, lost, all int, text string) loss {
-	return loss{Warning: notice.Warning{Code: code, Subject: subject, Text: text}, lost: lost, all: all, rollouts: lost}
+	return loss{Code: code, Subject: subject, Text: text, lost: lost, all: all, rollouts: lost}
 }
 
 // matters reports whether a loss is worth a warning if its counts are final.

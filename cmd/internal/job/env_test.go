@@ -27,7 +27,7 @@ func withEnv(script scripted.Script, e env.Env) *Registry {
 	r := registry(script)
 	config.Register(&r.Envs, "tested", "", func(Deps, none) (env.Env, error) { return e, nil })
 	config.Register(&r.Managers, "keep_recent", "", func(Deps, none) (contexts.Manager, error) {
-		return contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: 100}}, Keep: 2}, nil
+		return contexts.KeepRecent{Trigger: contexts.PromptTokens{Max: 100}, Keep: 2}, nil
 	})
 	config.Register(&r.Strategies, "tree-grpo", "", func(Deps, none) (search.Strategy, error) {
 		s := search.TreeGRPO{Trees: 2, Nodes: 6, Rounds: 1}.Strategy()

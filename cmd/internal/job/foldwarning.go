@@ -16,7 +16,7 @@ import (
 // larger.
 func (ss Sources) badFoldLoss(p rundir.Progress) loss {
 	bad, ended := p.Notes.Bad(), p.Stops[rollout.StopFoldFailed]
-	l := loss{Warning: notice.Warning{Code: notice.FoldBad}, lost: bad, all: p.Notes.Count, rollouts: p.Notes.Rollouts}
+	l := loss{Code: notice.FoldBad, lost: bad, all: p.Notes.Count, rollouts: p.Notes.Rollouts}
 	if bad == 0 {
 		return l
 	}

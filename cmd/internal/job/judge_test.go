@@ -56,7 +56,7 @@ func withReward(script scripted.Script, score func(context.Context, []reward.Sam
 	r := registry(script)
 	config.Register(&r.Envs, single.Name, "", func(_ Deps, c single.Config) (env.Env, error) { return single.New(c) })
 	config.RegisterDefaults(&r.Rewards, "tested", "", rewardKeys{Weight: 1}, func(_ Deps, c rewardKeys) (Reward, error) {
-		return Reward{Reward: reward.Reward{Name: "tested", Score: score}, Weight: c.Weight, OnError: c.OnError}, nil
+		return Reward{Name: "tested", Score: score, Weight: c.Weight, OnError: c.OnError}, nil
 	})
 	config.Register(&r.Strategies, "tried", "", func(Deps, none) (search.Strategy, error) { return strategies()["tried"], nil })
 	return r

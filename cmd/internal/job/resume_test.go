@@ -359,7 +359,7 @@ func TestResumeOfARunThatHadJustBegun(t *testing.T) {
 		whole := filepath.Join(t.TempDir(), "begun")
 		_, err := open(t, guess, job).Run(ctx, Options{Out: whole})
 		require.NoError(t, err)
-		for _, name := range strings.Fields(files) {
+		for name := range strings.FieldsSeq(files) {
 			b, err := os.ReadFile(filepath.Join(whole, strings.TrimSuffix(name, ".tmp")))
 			require.NoError(t, err)
 			if name != "run.json" {

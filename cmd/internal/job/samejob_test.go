@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/env/reward"
 	"focus/internal/config"
 )
 
@@ -19,7 +18,7 @@ func TestAnotherRewardCanChangeTheLimitOfAReply(t *testing.T) {
 	for kind, tokens := range map[string]int{"long": 2000, "short": 0, "brief": 0} {
 		config.Register(&r.Rewards, kind, "", func(Deps, keys) (Reward, error) {
 			built++
-			return Reward{Reward: reward.Reward{MaxTokens: tokens}}, nil
+			return Reward{MaxTokens: tokens}, nil
 		})
 	}
 	changes := func(t *testing.T, was, now string) []string {

@@ -84,10 +84,10 @@ func delayed(t *testing.T, d delays, e env.Env, strategy search.Strategy, set ..
 		}}, nil
 	})
 	config.Register(&r.Rewards, "slow", "", func(Deps, none) (Reward, error) {
-		return Reward{Weight: 1, Reward: reward.Reward{Name: "length", Score: func(ctx context.Context, s []reward.Sample) []reward.Score {
+		return Reward{Weight: 1, Name: "length", Score: func(ctx context.Context, s []reward.Sample) []reward.Score {
 			time.Sleep(d.reward)
 			return new(calls).length(ctx, s)
-		}}}, nil
+		}}, nil
 	})
 	set = append([]string{"tasks.count=1", "agent.max_steps=2", "search={kind: given}", "context={kind: pondering}", "credit={kind: slow}", "reward={kind: slow}", "warnings.env-reward-unused=ignore"}, set...)
 	sum, err := opened(t, r, treeJob(t), set...).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})

@@ -136,7 +136,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 		p.Warnings.WarnEach(notice.TaskGuess, fmt.Sprintf("a job may read these rows otherwise, because one of its parts cannot be built here: %v", err))
 	}
 	set, err := taskfile.Open(ctx, taskfile.Config{
-		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
+		Paths: t.Path, Subset: t.Subset, Split: t.Split, Columns: t.Columns, Offset: t.Offset, Count: t.Count,
 		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.progress(), Warnings: p.Warnings,
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.Terminal, Code: kinds.Code,
 		DownloadPictures: t.DownloadPictures, PictureFolder: cmp.Or(t.PictureFolder, p.PictureFolder),

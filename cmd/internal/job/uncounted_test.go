@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/env/reward"
 	"focus/internal/config"
 )
 
@@ -15,7 +14,7 @@ func (k rewardKeys) HasWeight() bool { return k.Weight != 0 }
 func TestAnObserverRaisesNoLimit(t *testing.T) {
 	r := withReward(answering, new(calls).length)
 	config.RegisterDefaults(&r.Rewards, "long", "", rewardKeys{Weight: 1}, func(_ Deps, c rewardKeys) (Reward, error) {
-		return Reward{Reward: reward.Reward{Name: "long", Score: new(calls).length, MaxTokens: 9000}, Weight: c.Weight}, nil
+		return Reward{Name: "long", Score: new(calls).length, MaxTokens: 9000, Weight: c.Weight}, nil
 	})
 	for weight, want := range []int{0, 9000} {
 		l := opened(t, r, questions(t, fmt.Sprintf("[tested, {kind: long, weight: %d}]", weight)))

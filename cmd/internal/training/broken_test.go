@@ -44,7 +44,7 @@ func (b *badRows) score(_ context.Context, samples []reward.Sample) []reward.Sco
 func trainWith(t *testing.T, bad *badRows, set ...string) (s *Session, stop func() error) {
 	r := registry(newModel())
 	config.Register(&r.Rewards, "fragile", "", func(job.Deps, struct{}) (job.Reward, error) {
-		return job.Reward{Weight: 1, Reward: reward.Reward{Name: "fragile", Score: bad.score}}, nil
+		return job.Reward{Weight: 1, Name: "fragile", Score: bad.score}, nil
 	})
 	p, err := job.Parse(r, "job.yaml", []byte(`{env: calculator, warnings: {env-reward-unused: ignore}, policy: model, search: group, reward: fragile,
 mix: [{name: large, weight: 3, tasks: {count: 36}}, {name: small, weight: 1, tasks: {count: 12}}]}`), set)

@@ -23,7 +23,7 @@ func startWithCheck(t *testing.T, m *model, check func([]rollout.Task) error) *S
 	}
 	r := registry(m)
 	config.Register(&r.Rewards, "checking", "", func(job.Deps, struct{}) (job.Reward, error) {
-		return job.Reward{Weight: 1, Reward: reward.Reward{Name: "checking", Score: score, Check: check}}, nil
+		return job.Reward{Weight: 1, Name: "checking", Score: score, Check: check}, nil
 	})
 	p, err := job.Parse(r, "job.yaml", []byte("{tasks: {count: 24}, env: calculator, warnings: {env-reward-unused: ignore}, policy: model, search: group, reward: checking}"), nil)
 	require.NoError(t, err)

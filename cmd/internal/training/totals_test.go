@@ -46,7 +46,7 @@ func startBrokenOnce(t *testing.T, staleness int) (*Session, *brokenOnce) {
 	broken := &brokenOnce{groups: map[rollout.TaskID]rollout.TaskID{}}
 	r := registry(newModel())
 	config.Register(&r.Rewards, "fragile", "", func(job.Deps, struct{}) (job.Reward, error) {
-		return job.Reward{Weight: 1, Reward: reward.Reward{Name: "fragile", Score: broken.score}}, nil
+		return job.Reward{Weight: 1, Name: "fragile", Score: broken.score}, nil
 	})
 	p, err := job.Parse(r, "job.yaml", []byte("{tasks: {count: 200}, env: calculator, warnings: {env-reward-unused: ignore}, policy: model, search: group, reward: fragile}"), nil)
 	require.NoError(t, err)

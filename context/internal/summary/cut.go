@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"slices"
 	"strings"
 
 	"focus/rollout"
@@ -112,8 +113,8 @@ func legal(entries [][]rollout.Message, i int) bool {
 // callsBefore returns the call ids of the last assistant message before entry i.
 func callsBefore(entries [][]rollout.Message, i int) map[string]bool {
 	for j := i - 1; j >= 0; j-- {
-		for k := len(entries[j]) - 1; k >= 0; k-- {
-			if m := entries[j][k]; m.Role == rollout.RoleAssistant {
+		for _, m := range slices.Backward(entries[j]) {
+			if m.Role == rollout.RoleAssistant {
 				calls := map[string]bool{}
 				for _, c := range m.ToolCalls {
 					calls[c.ID] = true

@@ -117,7 +117,7 @@ func newReward(ctx context.Context, c Config, py python.Config, boxes Sandbox, n
 // selfTest scores a reply that is known to be right. A Python that starts but cannot import its own modules
 // would otherwise give 0 to every reply of the job.
 func (s *scorer) selfTest(ctx context.Context) error {
-	tests := rowTests{Tests: codetask.Tests{Names: []string{"f"}, Cases: []codetask.Case{{Input: "[1]", Output: "2"}}, Imports: true}}
+	tests := rowTests{Names: []string{"f"}, Cases: []codetask.Case{{Input: "[1]", Output: "2"}}, Imports: true}
 	o, err := s.runTests(ctx, tests, "def f(x): return ceil(x + 0.5)")
 	if blame.IsShortage(err) {
 		return err

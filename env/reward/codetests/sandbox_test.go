@@ -211,7 +211,7 @@ func TestWhatCannotStartIsNeverZero(t *testing.T) {
 	}{{"no program", noProgram}, {"no standard library", noHome}} {
 		for _, form := range rowForms {
 			t.Run(c.name+"/"+form.name, func(t *testing.T) {
-				s := &scorer{Config: Config{Timeout: time.Minute}, python: c.python, openBox: boxOpener(host, c.python), slots: semaphore.NewWeighted(1)}
+				s := &scorer{Timeout: time.Minute, python: c.python, openBox: boxOpener(host, c.python), slots: semaphore.NewWeighted(1)}
 				score := s.score(t.Context(), []reward.Sample{sampleOf(form.row(1), rightProgram)})[0]
 				require.NotNil(t, score.Failure)
 				assert.Equal(t, rollout.FailureInfrastructure, score.Failure.Class)

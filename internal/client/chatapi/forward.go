@@ -120,5 +120,5 @@ func (c *Client) sendRaw(ctx context.Context, raw RawRequest) *exchange {
 	if err != nil {
 		return &exchange{client: c, err: err}
 	}
-	return &exchange{client: c, Answer: service.Answer{Status: response.StatusCode, Header: response.Header, Text: text}}
+	return &exchange{client: c, Status: response.StatusCode, Header: response.Header, Text: text}
 }

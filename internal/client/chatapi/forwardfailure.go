@@ -12,7 +12,6 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/client/service"
 	"focus/internal/fault/blame"
 	"focus/internal/text/lazyregexp"
 )
@@ -74,7 +73,7 @@ var lastEvents = []string{"message_stop", "response.completed", "response.incomp
 
 // failedValue is [exchange.failedPart] for one JSON value, which is a whole answer or an event.
 func (x *exchange) failedValue(value []byte) *exchange {
-	part := &exchange{client: x.client, Answer: service.Answer{Status: http.StatusOK, Header: x.Header, Text: value}}
+	part := &exchange{client: x.client, Status: http.StatusOK, Header: x.Header, Text: value}
 	// Responses has its errors in two more places: in the event response.failed, and as an event of its own.
 	if response := gjson.GetBytes(value, "response"); response.IsObject() {
 		part.Text = []byte(response.Raw)

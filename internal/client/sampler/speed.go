@@ -40,7 +40,7 @@ func MeasureSpeed(ctx context.Context, s Server, sp rollout.SamplingParams) (Spe
 	if err != nil {
 		return Speed{}, err
 	}
-	w := stopwatch{batches: batches{prompts: prompts[:1], sampling: sp}}
+	w := stopwatch{prompts: prompts[:1], sampling: sp}
 	size := w.fullBatch(ctx, s)
 	w.time(ctx, s.Seeded, size) // a server may compile a kernel for its first batch of a kind
 	var seeded, unseeded []float64

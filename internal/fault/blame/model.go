@@ -133,11 +133,12 @@ func (m Model) wasTold(address string) bool {
 			}
 			continue
 		}
-		written := message.Content
+		var written strings.Builder
+		written.WriteString(message.Content)
 		for _, call := range message.ToolCalls {
-			written += " " + string(call.Arguments)
+			written.WriteString(" " + string(call.Arguments))
 		}
-		if slices.Contains(addressesIn(written), address) {
+		if slices.Contains(addressesIn(written.String()), address) {
 			return false
 		}
 	}

@@ -55,7 +55,7 @@ func Layer(t testing.TB, files ...File) v1.Layer {
 // hostFiles maps the paths of programs and libraries in the image to their paths on the host.
 var hostFiles = sync.OnceValue(func() map[string]string {
 	paths := map[string]string{}
-	for _, program := range strings.Fields(programs) {
+	for program := range strings.FieldsSeq(programs) {
 		if path, err := exec.LookPath(program); err == nil {
 			paths["usr/bin/"+program] = path
 		}
@@ -71,11 +71,11 @@ var hostFiles = sync.OnceValue(func() map[string]string {
 func Small(t testing.TB, user string, more ...v1.Layer) v1.Image {
 	t.Helper()
 	files := []File{
-		{Header: tar.Header{Name: "app/", Mode: 0o755}},
-		{Header: tar.Header{Name: "root/", Mode: 0o700}},
-		{Header: tar.Header{Name: "tmp/", Mode: 0o1777}},
-		{Header: tar.Header{Name: "home/user/", Mode: 0o755, Uid: 1000, Gid: 1000}},
-		{Header: tar.Header{Name: "bin", Typeflag: tar.TypeSymlink, Linkname: "usr/bin"}},
+		{Name: "app/", Mode: 0o755},
+		{Name: "root/", Mode: 0o700},
+		{Name: "tmp/", Mode: 0o1777},
+		{Name: "home/user/", Mode: 0o755, Uid: 1000, Gid: 1000},
+		{Name: "bin", Typeflag: tar.TypeSymlink, Linkname: "usr/bin"},
 		{tar.Header{Name: "etc/passwd", Mode: 0o644}, "root:x:0:0::/root:/bin/bash\nuser:x:1000:1000::/home/user:/bin/bash\n"},
 		{tar.Header{Name: "etc/group", Mode: 0o644}, "root:x:0:\nstaff:x:50:user\nuser:x:1000:\n"},
 	}

@@ -28,7 +28,7 @@ func plainFile(name, content string) entry {
 }
 
 func special(kind byte, name, target string) entry {
-	return entry{Header: tar.Header{Typeflag: kind, Name: name, Linkname: target, Mode: 0o755}}
+	return entry{Typeflag: kind, Name: name, Linkname: target, Mode: 0o755}
 }
 
 // tarOf returns an archive. It ends early at an entry that is shorter than its header says.
@@ -65,7 +65,7 @@ func archivedTask(prefix string) []entry {
 }
 
 func TestAnArchiveIsARow(t *testing.T) {
-	comment := entry{Header: tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{"comment": "a"}}}
+	comment := entry{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{"comment": "a"}}
 	for _, c := range []struct {
 		name    string
 		archive []byte
@@ -115,7 +115,7 @@ func TestABadArchiveIsRefused(t *testing.T) {
 		{"a hard link to the host", with(special(tar.TypeLink, "a", "/etc/hostname")), "not in the archive"},
 		{"a link to the host", with(special(tar.TypeSymlink, "tests/a", "/etc/hostname")), "outside the task's folder"},
 		{"a pipe", with(special(tar.TypeFifo, "a", "")), "a is no plain file"},
-		{"a large file", with(entry{Header: tar.Header{Name: "a", Size: 1 << 40}}), "more than 128 MiB"},
+		{"a large file", with(entry{Name: "a", Size: 1 << 40}), "more than 128 MiB"},
 		{"many names of one file", with(append([]entry{plainFile("a", string(make([]byte, 1<<20)))}, copies...)...), "more than 128 MiB"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

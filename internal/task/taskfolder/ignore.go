@@ -55,7 +55,7 @@ func (r ignoreRule) match(name string, kind fs.FileMode) int {
 var escapeBraces = strings.NewReplacer(`\\`, `\\`, `\{`, `\{`, `\}`, `\}`, "{", `\{`, "}", `\}`)
 
 func parseIgnoreRules(text string) (rules []ignoreRule) {
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		pattern := strings.TrimRight(line, " \t\r")
 		if strings.HasSuffix(pattern, `\`) && pattern != line {
 			pattern += " "

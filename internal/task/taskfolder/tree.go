@@ -44,7 +44,7 @@ func newTree(files []file) tree {
 }
 
 func impliedFolder(name string) *node {
-	return &node{file: file{path: name, mode: 0o555, folder: true}}
+	return &node{path: name, mode: 0o555, folder: true}
 }
 
 var errLinkCycle = errors.New("leads in a circle")

@@ -200,7 +200,7 @@ func TestGiven(t *testing.T) {
 			"So aXbYc", []*rollout.Turn{after("Q:So ", "a"), written("Q:So aX", 2, "b"), written("Q:So aXbY", 4, "c")}, "So XY",
 		},
 	} {
-		r := rollout.Reply{Message: rollout.Message{Sampled: encode(c.whole)}, Turns: c.turns}
+		r := rollout.Reply{Sampled: encode(c.whole), Turns: c.turns}
 		assert.Equal(t, c.want, Given(&r, decode), name)
 	}
 }

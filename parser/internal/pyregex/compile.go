@@ -3,6 +3,7 @@ package pyregex
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -108,8 +109,8 @@ func (p *Pattern) compile(n *node, next int) int {
 		}
 		return rest
 	}
-	for i := len(n.parts) - 1; i >= 0; i-- {
-		next = p.compile(n.parts[i], next)
+	for _, v := range slices.Backward(n.parts) {
+		next = p.compile(v, next)
 	}
 	return next
 }

@@ -154,7 +154,7 @@ func sideIn(sequences []sequence, within func(segment) bool) (side pairSide, ok 
 				continue
 			}
 			if side.replies == nil {
-				side = pairSide{example: example{Sample: s.Sample, promptLen: r.position}, prompt: r.segments[at].Prefix}
+				side = pairSide{Sample: s.Sample, promptLen: r.position, prompt: r.segments[at].Prefix}
 			} else if between := s.messages[len(side.messages):r.position]; slices.ContainsFunc(between, isAssistant) || slices.ContainsFunc(between, hasPictures) {
 				break
 			}

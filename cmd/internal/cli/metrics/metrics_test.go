@@ -89,7 +89,7 @@ func TestLabelsHaveNoTextAndNoSecret(t *testing.T) {
 	p := New("run", secret.Of(secret.With(t.Context(), "SECRET_TOKEN")))
 	p.Began(tally.Tally{})
 	p.Report(rundir.Progress{
-		Tally: tally.Tally{Visible: map[string]int{"What is the SECRET word?": 1, "bad-SECRET_TOKEN": 2, "\xff": 4}},
+		Visible: map[string]int{"What is the SECRET word?": 1, "bad-SECRET_TOKEN": 2, "\xff": 4},
 		Servers: []policy.Server{
 			{URL: "http://me:SECRET@gpu:8000/SECRET/a?k=SECRET", State: policy.ServerDown, Reason: "SECRET", Version: "SECRET", Requests: 1},
 			{URL: "http://gpu:8000/b", State: policy.ServerUp, Requests: 2},
@@ -104,7 +104,7 @@ func TestLabelsHaveNoTextAndNoSecret(t *testing.T) {
 
 func TestAScrapeDoesNotGrowWithTheRun(t *testing.T) {
 	linesAfter := func(n int) int {
-		now := rundir.Progress{Tally: tally.Tally{Failures: map[string]int{}}}
+		now := rundir.Progress{Failures: map[string]int{}}
 		for i := range n {
 			now.Failures[fmt.Sprint("cause-", i)] = 1
 			now.Servers = append(now.Servers, policy.Server{URL: fmt.Sprint("http://gpu-", i), State: policy.ServerLeft})

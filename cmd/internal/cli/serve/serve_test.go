@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,11 +81,9 @@ func (p parrot) Generate(_ context.Context, r serve.Request) (serve.Reply, error
 				return rep, nil
 			}
 		}
-		for _, stop := range r.Sampling.StopIDs {
-			if id == stop {
-				rep.Finish = rollout.FinishStop
-				return rep, nil
-			}
+		if slices.Contains(r.Sampling.StopIDs, id) {
+			rep.Finish = rollout.FinishStop
+			return rep, nil
 		}
 	}
 	return rep, nil

@@ -116,8 +116,8 @@ func (s *Server) compare(w http.ResponseWriter, r *http.Request, rest string) {
 		return
 	}
 	p := comparePage{
-		page: page{Root: "../../", Title: "Compare", Several: true, Refresh: a.Loading() || b.Loading()},
-		A:    comparedOf(a), B: comparedOf(b),
+		Root: "../../", Title: "Compare", Several: true, Refresh: a.Loading() || b.Loading(),
+		A: comparedOf(a), B: comparedOf(b),
 	}
 	p.Config = differences(a.Config, b.Config)
 	p.Steps = otherSteps(a, b)

@@ -190,13 +190,14 @@ func (at rowTurn) message() string {
 		return ""
 	}
 	m := list[position]
-	text := m.Reasoning + " " + m.Content
+	var text strings.Builder
+	text.WriteString(m.Reasoning + " " + m.Content)
 	for _, call := range m.ToolCalls {
 		var arguments []string
 		for _, v := range gjson.ParseBytes(call.Arguments).ForEach {
 			arguments = append(arguments, v.String())
 		}
-		text += " " + call.Name + "(" + strings.Join(arguments, ", ") + ")"
+		text.WriteString(" " + call.Name + "(" + strings.Join(arguments, ", ") + ")")
 	}
-	return text
+	return text.String()
 }

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -81,14 +82,14 @@ func indented(raw json.RawMessage) string {
 // count writes a whole number with thin spaces between the thousands.
 func count(n any) string {
 	digits := fmt.Sprint(n)
-	out := ""
+	var out strings.Builder
 	for i, d := range digits {
 		if left := len(digits) - i; i > 0 && left%3 == 0 && digits[i-1] != '-' {
-			out += "\u202f"
+			out.WriteString("\u202f")
 		}
-		out += string(d)
+		out.WriteString(string(d))
 	}
-	return out
+	return out.String()
 }
 
 // short writes a number with three digits. Adding 0 turns -0 into 0.

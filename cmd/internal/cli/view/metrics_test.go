@@ -51,14 +51,12 @@ func TestTheMetricsPassPromtoolAndKeepTheSumOfRewards(t *testing.T) {
 	dir := made(t, viewtest.Run{ID: "0123456789", Name: "sums", Tasks: 1, Size: 1})
 	require.NoError(t, viewtest.Measure(dir, rundir.Progress{
 		Elapsed: 99,
-		Tally: tally.Tally{
-			Scored: 4, Reward: -2.5, Successes: tally.Successes{Scored: 4},
-			Stops:    map[rollout.StopReason]int{rollout.StopAnswered: 4},
-			Failures: map[string]int{"server": 1},
-			Visible:  map[string]int{"tool_raised": 1},
-		},
-		Workers: []rundir.Worker{{Name: "node1", State: "up"}},
-		Servers: []model.Server{{URL: "http://server", State: "up"}},
+		Scored:  4, Reward: -2.5, Successes: tally.Successes{Scored: 4},
+		Stops:    map[rollout.StopReason]int{rollout.StopAnswered: 4},
+		Failures: map[string]int{"server": 1},
+		Visible:  map[string]int{"tool_raised": 1},
+		Workers:  []rundir.Worker{{Name: "node1", State: "up"}},
+		Servers:  []model.Server{{URL: "http://server", State: "up"}},
 	}))
 	_, metrics := get(t, unread(t, dir), "/metrics")
 	problems, err := promlint.New(strings.NewReader(metrics)).Lint()

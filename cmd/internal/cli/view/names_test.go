@@ -47,7 +47,7 @@ func TestASearchInPythonHasTheNameOfItsCode(t *testing.T) {
 		{"python", `{"search": {"path": "object:fork"}}`, "fork"},
 		{"python", ``, "python"},
 	} {
-		p := treePage{page: page{Run: &snapshot{}}, TreeView: &dataset.TreeView{Strategy: c.strategy}}
+		p := treePage{Run: &snapshot{}, TreeView: &dataset.TreeView{Strategy: c.strategy}}
 		p.Run.Config = json.RawMessage(c.job)
 		require.Equal(t, c.want, p.SearchName(), c.job)
 	}

@@ -133,10 +133,10 @@ func foldReplies(rows []*dataset.Sample, decode func([]rollout.TokenID) string) 
 			if t.Fold == nil || s.ReplyGoesOn(k) {
 				continue
 			}
-			r := foldReply{fold: foldID{s.Agent, versionOf(s, t)}, accepted: t.Fold.Accepted}
-			r.Turn = numbers[turnPlace{t.Node, t.Turn}]
-			r.Issue = t.Fold.Issue
-			r.Truncated = t.Finish == rollout.FinishLength
+			r := foldReply{fold: foldID{s.Agent, versionOf(s, t)}, accepted: t.Fold.Accepted,
+				Turn:      numbers[turnPlace{t.Node, t.Turn}],
+				Issue:     t.Fold.Issue,
+				Truncated: t.Finish == rollout.FinishLength}
 			// A manager can fail a fold without naming an issue.
 			if s.StopReason == rollout.StopFoldFailed && !r.accepted && r.Turn == int(s.GivenTurns)+len(numbers) {
 				r.Issue = cmp.Or(r.Issue, "the fold failed")

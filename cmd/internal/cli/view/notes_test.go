@@ -53,7 +53,7 @@ func TestNotesAreThoseOfTheEpisode(t *testing.T) {
 
 func TestAFoldKeepsOneOfItsReplies(t *testing.T) {
 	reply := func(turn int, version int32, text string) foldReply {
-		return foldReply{Note: Note{Turn: turn, Text: text}, fold: foldID{version: version}, accepted: true}
+		return foldReply{Turn: turn, Text: text, fold: foldID{version: version}, accepted: true}
 	}
 	replies := []foldReply{reply(1, 0, "draft"), reply(2, 0, "same"), reply(3, 0, "same"), reply(4, 1, "same"), reply(5, 1, "verdict")}
 	require.Equal(t, []Note{{Turn: 3, Text: "same"}, {Text: "in no row"}, {Turn: 4, Text: "same"}}, placeNotes([]string{"same", "in no row", "same"}, replies))

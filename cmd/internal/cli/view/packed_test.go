@@ -18,8 +18,8 @@ func fill(t *testing.T, v reflect.Value, count *int) {
 	switch {
 	case !v.CanSet():
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			fill(t, v.Field(i), count)
+		for _, field := range v.Fields() {
+			fill(t, field, count)
 		}
 	case v.Kind() == reflect.Bool:
 		v.SetBool(*count%3 == 0)

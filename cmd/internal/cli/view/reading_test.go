@@ -52,8 +52,8 @@ func TestTheAnswerIsThatOfTheFirstRollout(t *testing.T) {
 
 func TestTheTasksStandBeforeTheTimings(t *testing.T) {
 	dir := made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1})
-	p := rundir.Progress{Elapsed: 20}
-	p.Seconds = tally.Account{Rollouts: 1, Mean: rollout.Seconds{Reward: 9}, Slowest: rollout.Seconds{Reward: 9}}
+	p := rundir.Progress{Elapsed: 20,
+		Seconds: tally.Account{Rollouts: 1, Mean: rollout.Seconds{Reward: 9}, Slowest: rollout.Seconds{Reward: 9}}}
 	require.NoError(t, viewtest.Measure(dir, p))
 	_, page := get(t, serve(t, Config{Runs: []string{dir}}), "/0123/")
 	above, below, found := strings.Cut(page, `<table class="rows tasks">`)

@@ -13,9 +13,9 @@ import (
 
 func TestThePageOfARunHasItsAccount(t *testing.T) {
 	dir := made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1})
-	p := rundir.Progress{Elapsed: 20}
-	p.Seconds = tally.Account{Rollouts: 2, Mean: rollout.Seconds{Reward: 9}, Slowest: rollout.Seconds{Reward: 18}}
-	p.Bound = tally.Bound{By: "rewards", Reason: "rollouts waited for them", Share: 1, Remedy: tally.Change("raise", "<key>", "")}
+	p := rundir.Progress{Elapsed: 20,
+		Seconds: tally.Account{Rollouts: 2, Mean: rollout.Seconds{Reward: 9}, Slowest: rollout.Seconds{Reward: 18}},
+		Bound:   tally.Bound{By: "rewards", Reason: "rollouts waited for them", Share: 1, Remedy: tally.Change("raise", "<key>", "")}}
 	require.NoError(t, viewtest.Measure(dir, p))
 	for i, seconds := range []float64{1, 3} {
 		require.NoError(t, rundir.Step{Updates: i, Metrics: map[string]float64{rundir.HandOver: seconds}}.AppendTo(dir, 0))

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 )
@@ -85,7 +84,7 @@ func TestCurvesNeedEnoughTimeAndRollouts(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var list []rundir.Progress
 			for i := 1; i <= c.lines; i++ {
-				list = append(list, rundir.Progress{Elapsed: c.seconds * float64(i) / float64(c.lines), Tally: tally.Tally{Scored: i * c.each}})
+				list = append(list, rundir.Progress{Elapsed: c.seconds * float64(i) / float64(c.lines), Scored: i * c.each})
 			}
 			var names []string
 			for _, drawn := range curves(list) {
@@ -99,9 +98,9 @@ func TestCurvesNeedEnoughTimeAndRollouts(t *testing.T) {
 func TestOneLateSuccessIsNoRise(t *testing.T) {
 	var list []rundir.Progress
 	for i := 1; i <= 10; i++ {
-		list = append(list, rundir.Progress{Elapsed: float64(i), Tally: tally.Tally{Scored: 19 * i}})
+		list = append(list, rundir.Progress{Elapsed: float64(i), Scored: 19 * i})
 	}
-	list = append(list, rundir.Progress{Elapsed: 11, Tally: tally.Tally{Scored: 191, Reward: 1}})
+	list = append(list, rundir.Progress{Elapsed: 11, Scored: 191, Reward: 1})
 	require.Equal(t, "0.05", curves(list)[0].Last, "one of the last 20")
 }
 

@@ -33,7 +33,7 @@ var errDamaged = errors.New("the queue has lost a part of the message")
 
 // Pack stores a value. Call [Queue.Drop] when it was read.
 func (q *Queue) Pack(ctx context.Context, value any) (Parcel, error) {
-	p := &packer{ctx: ctx, q: q, Parcel: Parcel{ID: rand.Text()}}
+	p := &packer{ctx: ctx, q: q, ID: rand.Text()}
 	err := exact.Write(p, value)
 	if err == nil {
 		err = p.compress()

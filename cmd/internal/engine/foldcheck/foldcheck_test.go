@@ -150,7 +150,7 @@ func (m failing) Compact(ctx context.Context, c contexts.Compaction) (contexts.R
 }
 
 func TestALimitDoesNotMakeEarlierNotesBad(t *testing.T) {
-	m := failing{asking: asking{Base: contexts.Base{Trigger: contexts.Turns{}}, request: "Sum up."}}
+	m := failing{Trigger: contexts.Turns{}, request: "Sum up."}
 	assert.Equal(t, Rejected, faultOf(t, m, "kettle", "K682"))
 	m.truncated = true
 	assert.Empty(t, notesOf(t, m, "kettle", "K682"))

@@ -36,7 +36,7 @@ func TestContextsByYAML(t *testing.T) {
 	RegisterContext(r, "mine", "a manager of one's own", func(c struct {
 		Tokens int `yaml:"tokens"`
 	}) (contexts.Manager, error) {
-		return contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: c.Tokens}}}, nil
+		return contexts.KeepRecent{Trigger: contexts.PromptTokens{Max: c.Tokens}}, nil
 	})
 	for _, tc := range []struct {
 		text string
@@ -54,7 +54,7 @@ func TestContextsByYAML(t *testing.T) {
 	} {
 		m, err := manager(t, r, tc.text)
 		require.NoError(t, err, tc.text)
-		require.Equal(t, contexts.KeepRecent{Base: contexts.Base{Trigger: tc.want}, Keep: tc.keep}, m, tc.text)
+		require.Equal(t, contexts.KeepRecent{Trigger: tc.want, Keep: tc.keep}, m, tc.text)
 	}
 }
 

@@ -141,7 +141,7 @@ func (c scoredConfig[S]) Validate() error {
 }
 
 func registerScored[S strategist](r *job.Registry, kind, doc string, defaults S, score func(*S) *search.Uncertainty) {
-	c := scoredConfig[S]{Own: defaults, scoreKeys: scoreKeys{Score: (*score(&defaults)).Name()}, score: score}
+	c := scoredConfig[S]{Own: defaults, Score: (*score(&defaults)).Name(), score: score}
 	registerWithDeps(r, kind, doc, c, func(d job.Deps, c scoredConfig[S]) (search.Strategy, error) {
 		s := c.scored()
 		*score(&s) = withNotes{*score(&s)}

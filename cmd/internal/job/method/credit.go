@@ -118,8 +118,8 @@ func (r Rehearsal) group(worst float64) creditInput {
 	}
 	messages := slices.Concat(prompt, slices.Repeat([]rollout.Message{rollout.Assistant(madeUp), rollout.User(madeUp)}, r.Turns))
 	for i := range r.Rollouts {
-		one := creditRollout{Prompt: len(prompt), Messages: in.addMessages(prompt...)}
-		one.creditResult = creditResult{Reward: []float64{1, worst}[i%2], Rewards: map[string]*float64{}}
+		one := creditRollout{Prompt: len(prompt), Messages: in.addMessages(prompt...),
+			creditResult: creditResult{Reward: []float64{1, worst}[i%2], Rewards: map[string]*float64{}}}
 		for _, name := range r.Rewards {
 			one.Rewards[name] = &one.Reward
 		}

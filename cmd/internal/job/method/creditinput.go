@@ -112,9 +112,9 @@ type groupWriter struct {
 }
 
 func (j *Job) describeGroup(g Group, leaves []credit.Leaf, nodes []credit.Node) creditInput {
-	w := groupWriter{Group: g, job: j, segments: map[*rollout.Turn]creditSegment{}}
-	w.Task = g.Tree.Task.Key()
-	w.Row = rowOf(&g.Tree.Task)
+	w := groupWriter{Group: g, job: j, segments: map[*rollout.Turn]creditSegment{},
+		Task: g.Tree.Task.Key(),
+		Row:  rowOf(&g.Tree.Task)}
 	w.outlines.Text = j.textOf
 	w.episodes = newCreditEpisodes(&g.Tree.Task)
 	for n := range g.Tree.Nodes() {

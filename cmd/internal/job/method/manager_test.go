@@ -79,12 +79,12 @@ async def compact(c):
     notes = await c.ask(first)
     cut = await c.ask(first + [{"role": "assistant", "content": notes}, user("Two?")], max_tokens=3)
     note(notes.reasoning, cut.truncated)
-    return c.seed + [user(notes)]`, reading: reading{notes: "<think>hm</think>NOTES"},
+    return c.seed + [user(notes)]`, notes: "<think>hm</think>NOTES",
 			rows: "SEED a page-a b page-b c | One? <think>hm</think>NOTES Two? <th | SEED NOTES done", steps: 5, noted: "hm True"},
 		{name: "questions together", source: `
 trigger = Turns(3)
 async def compact(c):
-    return c.seed + [user("+".join(await asyncio.gather(*[c.ask([user(f"{n}?")], n) for n in (2, 3)])))]`, reading: reading{notes: "NOTES"},
+    return c.seed + [user("+".join(await asyncio.gather(*[c.ask([user(f"{n}?")], n) for n in (2, 3)])))]`, notes: "NOTES",
 			rows: "SEED a page-a b page-b c | 2? NO | 3? NOT | SEED NO+NOT done", steps: 5},
 		{name: "a question that changes nothing", source: `
 async def compact(c):
@@ -99,20 +99,20 @@ async def compact(c):
 		{name: "notes that would overfill a sequence begin another", source: `
 trigger = Turns(3)
 async def compact(c):
-    return c.seed + [user(await c.ask(c.messages + [user("Notes?")], 900))]`, reading: reading{Config: agent.Config{MaxResponseTokens: 1000}},
+    return c.seed + [user(await c.ask(c.messages + [user("Notes?")], 900))]`, MaxResponseTokens: 1000,
 			rows: "SEED a page-a b page-b c | SEED a page-a b page-b c page-c Notes? NOTES | SEED NOTES done", steps: 5},
 		{name: "notes do not take the last step", source: `
 trigger = Turns(3)
 async def compact(c):
-    return c.seed + [user(await c.ask([user("Notes?")]))]`, reading: reading{Config: agent.Config{MaxSteps: 4, FinalAnswer: new(false)}},
+    return c.seed + [user(await c.ask([user("Notes?")]))]`, MaxSteps: 4, FinalAnswer: new(false),
 			rows: "SEED a page-a b page-b c | Notes? NOTES | SEED NOTES done", steps: 4},
 		{name: "it acts before the final answer", source: `
 def compact(c):
-    return c.seed`, reading: reading{Config: agent.Config{MaxSteps: 1, FinalInstruction: "NOW"}}, rows: "SEED a | SEED NOW b", steps: 2},
+    return c.seed`, MaxSteps: 1, FinalInstruction: "NOW", rows: "SEED a | SEED NOW b", steps: 2},
 		{name: "None fills a spent counter too", source: `
 trigger = StateCounter() | PromptTokens(9999)
 def compact(c):
-    note(c.turn)`, reading: reading{round: 2}, rows: unchangedRows, steps: 4, noted: "2"},
+    note(c.turn)`, round: 2, rows: unchangedRows, steps: 4, noted: "2"},
 		{name: "a trigger of the user", source: `
 class Saw(Trigger[dict]):
     def check(self, state):
@@ -134,7 +134,7 @@ class Short(ContextManager):
         self.max_tokens = tokens
     def compact(self, c):
         pass
-context = Short(2)`, reading: reading{Config: agent.Config{MaxSteps: 1}}, rows: "SEED <tool_call>{", steps: 1},
+context = Short(2)`, MaxSteps: 1, rows: "SEED <tool_call>{", steps: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := c.play(t, b.load(t, c.source))
@@ -158,7 +158,7 @@ class KeepRecent(ContextManager):
 
 context = KeepRecent()`)
 	long := strings.Repeat("~", 2000)
-	s := reading{Config: agent.Config{MaxTokens: 4096}, replies: []string{long + readPage("a"), readPage("b"), readPage("c"), long + readPage("d"), "done"}}.play(t, m)
+	s := reading{MaxTokens: 4096, replies: []string{long + readPage("a"), readPage("b"), readPage("c"), long + readPage("d"), "done"}}.play(t, m)
 	assert.Equal(t, "SEED a page-a b page-b c page-c d | SEED c page-c d page-d done", strings.ReplaceAll(briefRows(s), long+" ", ""))
 }
 
@@ -186,7 +186,7 @@ func TestAManagerAtItsLimits(t *testing.T) {
 		assert.Equal(t, "1", b.noted(t), source)
 	}
 	for limit, cut := range map[int]bool{2: true, 99: false} {
-		s := reading{Config: agent.Config{MaxFoldFailures: 1}}.play(t, b.load(t, fmt.Sprintf("\nasync def compact(c):\n    await c.ask([user('?')], %d)\n    raise IncompleteCompactionError('no tags')", limit)))
+		s := reading{MaxFoldFailures: 1}.play(t, b.load(t, fmt.Sprintf("\nasync def compact(c):\n    await c.ask([user('?')], %d)\n    raise IncompleteCompactionError('no tags')", limit)))
 		assert.Equal(t, rollout.StopFoldFailed, s.Reason())
 		assert.Equal(t, cut, s.Truncated)
 		assert.Contains(t, s.Last().Issue, "no tags")
@@ -210,10 +210,10 @@ def compact(c):
 	assert.Equal(t, "0123456789abcd", s.Episode().Replies[0].Content)
 	assert.False(t, s.Truncated)
 
-	s = reading{Config: agent.Config{MaxSteps: 1}}.play(t, cut, b.load(t, "\nasync def compact(c):\n    if len(c.open_ids) == 4:\n        await c.ask([user('?')])"))
+	s = reading{MaxSteps: 1}.play(t, cut, b.load(t, "\nasync def compact(c):\n    if len(c.open_ids) == 4:\n        await c.ask([user('?')])"))
 	assert.Equal(t, "page-a", s.Episode().Completion()[1].Content, "notes do not turn an open reply into the final answer")
 
-	recent := contexts.WithoutStep(contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.Turns{Every: 3}}, Keep: 2})
+	recent := contexts.WithoutStep(contexts.KeepRecent{Trigger: contexts.Turns{Every: 3}, Keep: 2})
 	s = reading{}.play(t, recent, contexts.WithoutStep(b.load(t, `
 async def compact(c):
     if c.turn == 1:
@@ -284,7 +284,7 @@ async def compact(c):
     if c.turn == 2:
         return [user(c.state), user(await asyncio.create_task(draw()))]`)
 	play := func(from *rollout.State, branch string, said ...string) []agent.Checkpoint {
-		a := reading{Config: agent.Config{BranchPoints: rollout.EveryDecision{}}, replies: said}.newAgent(t, m)
+		a := reading{BranchPoints: rollout.EveryDecision{}, replies: said}.newAgent(t, m)
 		path, err := a.Play(t.Context(), agent.Expansion{Task: pagesTask, From: from, Branch: branch, Keep: from == nil})
 		require.NoError(t, err)
 		return path

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent"
 	contexts "focus/context"
 	"focus/env/python"
 	"focus/policy/scripted"
@@ -77,10 +76,10 @@ func TestASubclassThatPassesTheResultOnPlaysAsSummarize(t *testing.T) {
 		"guided":                 {"trigger=Turns(2), guided=True", everySecond + `, "guided": true`, reading{}},
 		"half a character":       {"trigger=Turns(2)", everySecond, reading{notes: "caf\xc3"}},
 		"unusable notes":         {"trigger=Turns(2)", everySecond, reading{notes: " "}},
-		"discarded notes":        {"trigger=Turns(2)", everySecond, reading{notes: " ", Config: agent.Config{MaxFoldFailures: 3}}},
+		"discarded notes":        {"trigger=Turns(2)", everySecond, reading{notes: " ", MaxFoldFailures: 3}},
 		"malformed notes":        {"trigger=Turns(2), structured_summary=True", everySecond + `, "structured_summary": true`, reading{}},
-		"the last step":          {"trigger=Turns(2)", everySecond, reading{Config: agent.Config{MaxSteps: 3, FinalAnswer: new(false)}}},
-		"few tokens":             {"trigger=Turns(2)", everySecond, reading{Config: agent.Config{MaxRolloutTokens: 200}}},
+		"the last step":          {"trigger=Turns(2)", everySecond, reading{MaxSteps: 3, FinalAnswer: new(false)}},
+		"few tokens":             {"trigger=Turns(2)", everySecond, reading{MaxRolloutTokens: 200}},
 		"the default trigger":    {"", `"keep_turns": 0`, reading{window: 700}},
 		"a counter after a fold": {"trigger=StateCounter(), max_folds=1", `"trigger": {"kind": "state_counter"}, "max_folds": 1`, reading{round: 1}},
 	} {
@@ -161,7 +160,7 @@ async def compact(c):
         except IncompleteCompactionError as error: assert len(error.turns) == 1 and error.reasons
     return c.seed`, " ", "SEED done", 3},
 	} {
-		m, err := b.tryLoad(t, source+c.code, ManagerConfig{Config: Config{Name: "compact"}})
+		m, err := b.tryLoad(t, source+c.code, ManagerConfig{Name: "compact"})
 		require.NoError(t, err, name)
 		s := reading{notes: c.notes, replies: []string{readPage("a"), readPage("b"), readPage("c"), "done"}}.play(t, m)
 		assert.True(t, strings.HasSuffix(briefRows(s), c.lastRow), "%s: %s", name, briefRows(s))
@@ -183,7 +182,7 @@ async def compact(c):
     for _ in range(20):
         result = await Summarize().compact(c)
     return result`)
-	s := reading{notes: strings.Repeat("n", 50), Config: agent.Config{MaxRolloutTokens: 400}}.play(t, m)
+	s := reading{notes: strings.Repeat("n", 50), MaxRolloutTokens: 400}.play(t, m)
 	assert.Greater(t, len(foldsOf(s)), 2)
 	assert.LessOrEqual(t, s.Generated(), 400)
 }
@@ -260,7 +259,7 @@ context = A(trigger=Turns(1), max_folds=1)`)
 
 func TestAManagerCanSetOnlyDefaults(t *testing.T) {
 	b := newManagerBench(t, python.Config{})
-	r := reading{Config: agent.Config{MaxSteps: 2}}
+	r := reading{MaxSteps: 2}
 	got := r.play(t, b.load(t, "\nclass A(ContextManager):\n    max_tokens = 80\n    final_answer = False"))
 	assert.NotEqual(t, recordOf(r.play(t)), recordOf(got))
 	r.MaxTokens, r.FinalAnswer = 80, new(false)

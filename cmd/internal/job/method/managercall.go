@@ -233,7 +233,7 @@ func (v *managerCall) forgetAtEnd() {
 // converse answers the requests of the user's function until the function returns. It returns the last step, which has
 // the result.
 func (v *managerCall) converse(ctx context.Context, d *dialogue) (step, error) {
-	qs := questions{managerCall: v, Asked: v.asked, name: "c.ask", progress: progress{paused: map[int]thread{}, taken: len(v.asked.Turns)}}
+	qs := questions{managerCall: v, Asked: v.asked, name: "c.ask", paused: map[int]thread{}, taken: len(v.asked.Turns)}
 	for {
 		s, err := d.next(ctx)
 		if err != nil || s.Needs == nil {

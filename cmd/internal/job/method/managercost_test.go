@@ -40,7 +40,7 @@ func BenchmarkIdleManager(b *testing.B) {
 		for _, turns := range []int{30, 300} {
 			b.Run(fmt.Sprintf("%s/%d turns", def, turns), func(b *testing.B) {
 				const allTurns = 3000
-				r := reading{Config: agent.Config{MaxSteps: turns, FinalAnswer: new(false)}, replies: []string{readPage(strings.Repeat("word ", 80))}, log: newDecisionLog(b)}
+				r := reading{MaxSteps: turns, FinalAnswer: new(false), replies: []string{readPage(strings.Repeat("word ", 80))}, log: newDecisionLog(b)}
 				cost := func(m contexts.Manager) time.Duration {
 					before := cpu()
 					for range allTurns / turns {

@@ -71,7 +71,7 @@ func TestAManagerAsksAnotherModel(t *testing.T) {
 trigger = Turns(2)
 async def compact(c, name):
     return c.seed + [user(await c.ask(c.messages + [user("Notes?")], model=name))]`,
-		ManagerConfig{Config: Config{Args: map[string]any{"name": "writer"}}, Models: map[string]chatapi.Config{"writer": {URL: server.URL, Model: "big"}}})
+		ManagerConfig{Args: map[string]any{"name": "writer"}, Models: map[string]chatapi.Config{"writer": {URL: server.URL, Model: "big"}}})
 	require.NoError(t, err)
 	require.NoError(t, rehearseManager(t, m))
 	r := reading{log: newDecisionLog(t)}

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent"
 	"focus/env/python"
 	"focus/internal/resume/replies"
 )
@@ -61,7 +60,7 @@ def compact(c):
 			log, err := replies.Open(dir, replies.Header{})
 			require.NoError(t, err)
 			script := append(slices.Repeat([]string{readPage("a")}, turns-1), "done")
-			reading{Config: agent.Config{MaxSteps: 100}, replies: script, log: log}.play(t, m)
+			reading{MaxSteps: 100, replies: script, log: log}.play(t, m)
 			require.NoError(t, log.Close())
 			return b.noted(t)
 		}

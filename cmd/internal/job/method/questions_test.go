@@ -171,7 +171,7 @@ async def compact(c):
     await c.ask([user("[add:z]")], tools=True)`, episode: "add =b add =bz", reward: 2, rows: 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			task := counting{plan: c.plan, byReplay: true, Config: agent.Config{BranchPoints: rollout.EveryDecision{}}}
+			task := counting{plan: c.plan, byReplay: true, BranchPoints: rollout.EveryDecision{}}
 			if c.plan == "" {
 				task.plan = "add:a sub:x add:d"
 				task.MaxSteps = 4 // the questions of a tool use none
@@ -227,7 +227,7 @@ func TestTheQuestionsOfAToolLeaveTokensForTheNextReply(t *testing.T) {
 	b := newManagerBench(t, python.Config{})
 	m := b.load(t, delegating(`note((await ask("add:b " * 9, tools=True)).truncated)
 await ask("more")`))
-	s := counting{plan: "sub:x", Config: agent.Config{MaxRolloutTokens: 160}}.play(t, m)
+	s := counting{plan: "sub:x", MaxRolloutTokens: 160}.play(t, m)
 	require.Equal(t, "True", b.noted(t))
 	require.Equal(t, rollout.StopAnswered, s.Reason())
 	require.Equal(t, 160-160/8+len("done."), s.Generated())
@@ -261,7 +261,7 @@ func TestGatheredQuestionsEqualThoseInOrder(t *testing.T) {
 		gathered := b.load(t, fmt.Sprintf(gathers, "(6 - i) / 500", text, 6, together))
 		ordered := b.load(t, fmt.Sprintf(gathers, "0", text, 6, inOrder))
 		for _, tokens := range []int{0, 30, 60, 62, 70} {
-			task := counting{plan: "done", Config: agent.Config{MaxRolloutTokens: tokens}}
+			task := counting{plan: "done", MaxRolloutTokens: tokens}
 			require.Equal(t, requests(task.play(t, ordered)), requests(task.play(t, gathered)), "%s with %d tokens", text, tokens)
 		}
 	}
@@ -271,7 +271,7 @@ func TestGatheredQuestionsAreSampledTogether(t *testing.T) {
 	b := newManagerBench(t, python.Config{})
 	var arrived sync.WaitGroup
 	arrived.Add(8)
-	task := counting{plan: "done", Config: agent.Config{MaxRolloutTokens: 100}, onQuestion: func() {
+	task := counting{plan: "done", MaxRolloutTokens: 100, onQuestion: func() {
 		arrived.Done()
 		arrived.Wait()
 	}}

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent"
 	"focus/env/python"
 	"focus/rollout"
 )
@@ -39,7 +38,7 @@ async def compact(c):
         return [user("[done]")]`, counted: stops{"max_steps": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			end := counting{plan: "sub:x", Config: agent.Config{MaxRolloutTokens: c.budget}}.play(t, b.load(t, c.source))
+			end := counting{plan: "sub:x", MaxRolloutTokens: c.budget}.play(t, b.load(t, c.source))
 			counted := stops{}
 			for turn := range end.Turns() {
 				for _, stop := range turn.SubAgents {

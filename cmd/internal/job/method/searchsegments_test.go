@@ -158,7 +158,7 @@ func TestAnUnusualSegmentIsDescribedAsItsEpisodeDiffers(t *testing.T) {
 
 func TestTheMemoryForSegmentsGrowsWithTheReplyAndNotWithItsSquare(t *testing.T) {
 	allocated := func(tokens int) uint64 {
-		p := plannerAfter(t, reading{replies: []string{strings.Repeat("a", tokens)}, Config: agent.Config{MaxTokens: 2 * tokens}}, 16)
+		p := plannerAfter(t, reading{replies: []string{strings.Repeat("a", tokens)}, MaxTokens: 2 * tokens}, 16)
 		require.Len(t, p.paths[0], tokens/16+1)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

@@ -17,7 +17,7 @@ var ownRule = Config{Own: true}
 // walk returns the last row of a rollout with a reply for each letter.
 func walk(replies string, reward float64, given int) *dataset.Sample {
 	messages := []map[string]string{{"role": "user", "content": "Go."}}
-	for _, reply := range strings.Split(replies, "") {
+	for reply := range strings.SplitSeq(replies, "") {
 		messages = append(messages, map[string]string{"role": "assistant", "content": reply}, map[string]string{"role": "user", "content": "on"})
 	}
 	text, _ := json.Marshal(messages)

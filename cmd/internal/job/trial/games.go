@@ -20,7 +20,7 @@ func call(word string) rollout.ToolCall {
 }
 
 func says(reasoning, content string, calls ...rollout.ToolCall) line {
-	return line{Message: rollout.Message{Role: rollout.RoleAssistant, Reasoning: reasoning, Content: content, ToolCalls: calls}}
+	return line{Role: rollout.RoleAssistant, Reasoning: reasoning, Content: content, ToolCalls: calls}
 }
 
 // script is one conversation.

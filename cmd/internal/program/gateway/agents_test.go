@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent"
 	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
@@ -258,7 +257,7 @@ func TestALimitInASubagentLeavesItsCallerTheMainAgent(t *testing.T) {
 		{"the limit refuses the second turn of the caller", 3, []row{mainRow(1), subagentRow("1", 2)}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := open(t, setup{Config: agent.Config{MaxSteps: c.maxSteps}})
+			r := open(t, setup{MaxSteps: c.maxSteps})
 			main := r.chat(call("{}"), user("main"))
 			sub := r.chat(call("{}"), user("sub"))
 			r.willSay("the subagent's answer")

@@ -100,7 +100,7 @@ func rowsOfBranch(t *testing.T, parent, branch rollout.State, point int) (rows [
 }
 
 func TestABranchHasTheIDsOfItsParent(t *testing.T) {
-	r := open(t, setup{Config: agent.Config{MaxSteps: 4}})
+	r := open(t, setup{MaxSteps: 4})
 	parent, record, first, err := r.play("0", steadyWorkspace{}, Past{}, loop("chunk 3fa9 took 0.25s: x y", "chunk beef: two", "three"))
 	require.NoError(t, err)
 	require.Equal(t, []int{1, 2, 3}, pointsOf(record))
@@ -407,7 +407,7 @@ func TestABranchWithOtherNumbersIsCounted(t *testing.T) {
 		{name: "another number beside that time", volatile: []string{`in \d+s`}, first: "0 failed in 7s", last: "two", want: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := open(t, setup{Rules: Rules{Volatile: c.volatile}})
+			r := open(t, setup{Volatile: c.volatile})
 			parent, record, _, err := r.play("0", steadyWorkspace{}, Past{}, loop("3 failed in 1s", "two"))
 			require.NoError(t, err)
 			branch, _, _, err := r.play("1", steadyWorkspace{}, pastOf(parent, record, 2), loop(c.first, c.last))

@@ -146,7 +146,7 @@ func TestAChatAPIGetsTheChoiceOfTools(t *testing.T) {
 		_, _ = io.WriteString(w, `{"choices": [{"finish_reason": "tool_calls", "message": {"content": "Look.", "tool_calls": [`+call+`,`+call+`]}}]}`)
 	}))
 	defer server.Close()
-	api, err := openai.Open(openai.Config{API: openai.API{URL: server.URL, Model: "m"}})
+	api, err := openai.Open(openai.Config{URL: server.URL, Model: "m"})
 	require.NoError(t, err)
 	r := open(t)
 	r.model, err = NewModel(agent.Config{Policy: api}, Rules{})

@@ -44,7 +44,7 @@ func textsAt(answer gjson.Result, path string) (texts []string) {
 const contents = "choices.#.message.content"
 
 func TestEachChoiceIsATurnAndARequestIsOneStep(t *testing.T) {
-	r := open(t, setup{Config: agent.Config{MaxSteps: 2}})
+	r := open(t, setup{MaxSteps: 2})
 	r.willSaySeeds()
 	vote := r.answer(r.session, chatPath, with(body(user("go")), "n", 20))
 	texts := textsAt(vote, contents)
@@ -118,7 +118,7 @@ func TestChoicesShareTheTokensAsIfSampledInOrder(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := open(t, setup{Config: agent.Config{MaxTokens: 10, MaxRolloutTokens: c.budget}})
+				r := open(t, setup{MaxTokens: 10, MaxRolloutTokens: c.budget})
 				r.willRun(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 					time.Sleep(time.Second)
 					return replyIDs("abcde"), nil

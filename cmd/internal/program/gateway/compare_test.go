@@ -31,7 +31,7 @@ func TestAReplyComesBack(t *testing.T) {
 	const thinks = "<think>\nwhy\n</think>\n\nso it is \n"
 	twoCallsOnLines := call("{}") + "\n" + call(`{"b":2}`)
 	inexact := setup{abilities: func(a *policy.Abilities) { a.Encode = nil }}
-	forks := setup{Rules: Rules{DroppedReasoning: "fork"}}
+	forks := setup{DroppedReasoning: "fork"}
 
 	for _, c := range []struct {
 		name    string

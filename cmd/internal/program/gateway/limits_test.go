@@ -51,7 +51,7 @@ func TestABudgetEndsTheSession(t *testing.T) {
 func TestParallelRequestsShareABudget(t *testing.T) {
 	t.Run("a request over the limit of turns lets the running one end", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			r := open(t, setup{Config: agent.Config{MaxSteps: 1}})
+			r := open(t, setup{MaxSteps: 1})
 			first := r.start(body(user("one")))
 			second := r.send(body(user("two")))
 			third := r.send(body(user("three")))
@@ -64,7 +64,7 @@ func TestParallelRequestsShareABudget(t *testing.T) {
 	})
 	t.Run("a request gets the tokens that the running one has left", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			r := open(t, setup{Config: agent.Config{MaxTokens: 10, MaxRolloutTokens: 15}})
+			r := open(t, setup{MaxTokens: 10, MaxRolloutTokens: 15})
 			first := r.start(body(user("one")))
 			r.willSay("far more than ten ids")
 			second := r.send(body(user("two")))
@@ -77,7 +77,7 @@ func TestParallelRequestsShareABudget(t *testing.T) {
 	})
 	t.Run("requests that fit do not wait", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			r := open(t, setup{Config: agent.Config{MaxTokens: 10, MaxRolloutTokens: 22}})
+			r := open(t, setup{MaxTokens: 10, MaxRolloutTokens: 22})
 			r.chat("a", user("before"))
 			first := r.start(body(user("one")))
 			second := r.start(body(user("two")))
@@ -165,7 +165,7 @@ func TestTheStopReasonAfterAPromptThatWasTooLong(t *testing.T) {
 }
 
 func TestACutAnswerMakesTheRolloutTruncated(t *testing.T) {
-	r := open(t, setup{Config: agent.Config{MaxTokens: 3}})
+	r := open(t, setup{MaxTokens: 3})
 	r.willSay("a long answer")
 	_, answer := post(t.Context(), r.session, chatPath, body(user("hi")))
 	assert.Equal(t, "length", gjson.Get(answer, "choices.0.finish_reason").Str)
@@ -292,7 +292,7 @@ func TestTooManyMessages(t *testing.T) {
 }
 
 func TestEachSequenceOfAProgramHasItsOwnResponseLimit(t *testing.T) {
-	r := open(t, setup{Config: agent.Config{MaxResponseTokens: 100}})
+	r := open(t, setup{MaxResponseTokens: 100})
 	long := strings.Repeat("x", 200)
 	first := r.chat("abc", user("hi"))
 	status, answer := post(t.Context(), r.session, chatPath, body(user("hi"), first, user(long)))

@@ -28,7 +28,7 @@ func (r *rig) sayAs(model, text string, messages ...obj) obj {
 }
 
 func openWithQuestion(t *testing.T, main string) *rig {
-	r := open(t, setup{Rules: Rules{Main: main}})
+	r := open(t, setup{Main: main})
 	r.session.expansion.Task.Messages = []rollout.Message{rollout.System("Be brief."), rollout.User(question)}
 	return r
 }

@@ -176,8 +176,8 @@ func (o *otherCalls) callFor(model *otherModel, r *http.Request, request chatapi
 	}
 	call := &otherCall{
 		model: model, digest: digest, equalBefore: len(o.byDigest[digest]), done: make(chan struct{}), waiters: 1,
-		afterLimit:  o.life.stopCauses().limit != "",
-		OtherRecord: OtherRecord{Model: model.name, Route: request.Route},
+		afterLimit: o.life.stopCauses().limit != "",
+		Model:      model.name, Route: request.Route,
 	}
 	if o.keepsAll {
 		call.Body = hashed

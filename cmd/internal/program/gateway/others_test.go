@@ -59,11 +59,11 @@ func (o *otherServer) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // openWithOthers returns a rig in which judge is another server, and customer the untrained policy.
 func openWithOthers(t *testing.T, c agent.Config) (*rig, *otherServer) {
-	r := open(t, setup{Config: c, Rules: Rules{Volatile: []string{`on \w+day`}, Models: map[string]NamedModel{
+	r := open(t, setup{Config: c, Volatile: []string{`on \w+day`}, Models: map[string]NamedModel{
 		"judge":    {Kind: "openai", URL: "http://127.0.0.1:1", Model: "big"},
 		"customer": {Kind: "policy", Train: new(false)},
 		"solver":   {Kind: "policy"},
-	}}})
+	}})
 	server := &otherServer{status: http.StatusOK}
 	r.model.others["judge"].client.Over(server)
 	r.reopen("0", nil)
@@ -389,7 +389,7 @@ func TestASecondNameStopsTheJobUnlessItIsListed(t *testing.T) {
 		{name: "the job has chosen it", rules: notice.Rules{"program-models": notice.Ignore}, names: []string{"a", "b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := open(t, setup{Rules: Rules{Models: c.models}})
+			r := open(t, setup{Models: c.models})
 			r.model.Warnings, r.model.KnownAgent = notice.New(c.rules), c.isKnown
 			for _, name := range c.names {
 				post(t.Context(), r.session, chatPath, toModel(name, user(name)))

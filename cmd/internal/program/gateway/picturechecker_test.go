@@ -33,7 +33,7 @@ func requestWithSquares(sizes []int, texts ...string) *wire.Request {
 	req := chatRequest(texts...)
 	last := &req.Messages[len(texts)-1]
 	for _, size := range sizes {
-		last.Pictures = append(last.Pictures, rollout.PlacedPicture{Picture: rollout.Picture{Width: size, Height: size}})
+		last.Pictures = append(last.Pictures, rollout.PlacedPicture{Width: size, Height: size})
 	}
 	return req
 }

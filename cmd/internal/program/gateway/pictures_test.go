@@ -180,7 +180,7 @@ func TestALateSystemMessageMovesNoPicture(t *testing.T) {
 }
 
 func TestASystemMessageKeepsItsPictures(t *testing.T) {
-	r := openWithPictures(t, setup{Rules: Rules{Volatile: []string{`\d+`}}})
+	r := openWithPictures(t, setup{Volatile: []string{`\d+`}})
 	for n, text := range []string{"At 9", "At 10"} {
 		r.reply("a", bodyWithoutTools(with(showing(t, text, n), "role", "system"), user("U")))
 		require.Regexp(t, fmt.Sprintf(`%s.*\{%d\}`, text, n), r.prompt())
@@ -229,7 +229,7 @@ func TestAPictureThatCannotBeShownCostsTheReward(t *testing.T) {
 			if !strings.Contains(answer, "ignore_fields") {
 				return
 			}
-			r = openWithPictures(t, setup{Rules: Rules{IgnoreFields: []string{c.name}}})
+			r = openWithPictures(t, setup{IgnoreFields: []string{c.name}})
 			r.request(c.path, "a", c.request)
 			require.Contains(t, r.prompt(), "[image omitted]")
 			require.Equal(t, 1, r.end().Counts["ignored."+c.name])
@@ -259,7 +259,7 @@ func TestAModelThatReadsOnlyTextGetsANote(t *testing.T) {
 		"the embedded engine":   {setup{abilities: func(a *policy.Abilities) { a.CheckPictures = nil }}, "reads only text"},
 		"a text model on vLLM":  {setup{abilities: func(a *policy.Abilities) { a.CheckPictures, a.PictureIDs = refuses, nil }}, "reads only text"},
 		"a chat API for text":   {setup{abilities: func(a *policy.Abilities) { a.CheckPictures, a.ExactTokens = refuses, false }}, "no pictures here"},
-		"the job wants it thus": {setup{Rules: Rules{IgnoreFields: []string{"image"}}}, ""},
+		"the job wants it thus": {setup{IgnoreFields: []string{"image"}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := openWithPictures(t, c.setup)
@@ -390,7 +390,7 @@ func TestATokenOfPicturesEndsTheRollout(t *testing.T) {
 }
 
 func TestATokenOfPicturesUnderAnUntrainedNameCostsTheReward(t *testing.T) {
-	r := openWithPictures(t, setup{Rules: Rules{Models: map[string]NamedModel{"customer": {Kind: "policy", Train: new(false)}}}})
+	r := openWithPictures(t, setup{Models: map[string]NamedModel{"customer": {Kind: "policy", Train: new(false)}}})
 	r.reply("a", with(bodyWithoutTools(showing(t, "A", 1)), "model", "customer"))
 	require.Equal(t, "user A{1}|assistant ", r.prompt())
 	r.willRun(scripted.Replay([]rollout.TokenID{picturetest.ImagePad, r.chat.StopIDs()[0]}))

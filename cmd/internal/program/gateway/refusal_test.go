@@ -38,7 +38,7 @@ func (r *rig) request(ctx context.Context, method, path, key, text string) int {
 
 // refusalSetup has a template that refuses any message with the word "forbidden".
 func refusalSetup(ignored ...string) setup {
-	return setup{window: 600, Rules: Rules{IgnoreFields: ignored}, templateRefuses: func(history []rollout.Message) bool {
+	return setup{window: 600, IgnoreFields: ignored, templateRefuses: func(history []rollout.Message) bool {
 		return slices.ContainsFunc(history, func(m rollout.Message) bool { return strings.Contains(m.Content, "forbidden") })
 	}}
 }
@@ -109,8 +109,8 @@ func TestWhatCostsNoReward(t *testing.T) {
 }
 
 func TestARefusalGoesBeforeALimit(t *testing.T) {
-	c := setup{}
-	c.MaxSteps = 1
+	c := setup{
+		MaxSteps: 1}
 	r := open(t, c)
 	r.chat("a", user("hi"))
 	post(t.Context(), r.session, "/v1/embeddings", obj{})

@@ -223,7 +223,7 @@ func TestConversationsKeepAndReleaseTheirReservations(t *testing.T) {
 
 func TestManySessionsBesideAClientThatDoesNotRead(t *testing.T) {
 	slowtest.Mark(t)
-	r := open(t, setup{Config: agent.Config{MaxTokens: 1 << 23}, window: 1 << 23})
+	r := open(t, setup{MaxTokens: 1 << 23, window: 1 << 23})
 	r.listen()
 	r.willSay(strings.Repeat("\x01", 2<<20)) // 12 MiB of JSON, which no socket buffers
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.gateway.url, "http://"))

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/agent"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -74,7 +73,7 @@ func TestAPrefillThatOpensTheReasoningKeepsItsStopString(t *testing.T) {
 }
 
 func TestIDsAfterAStopStringUseUpNoBudget(t *testing.T) {
-	r := open(t, setup{Config: agent.Config{MaxRolloutTokens: 10}})
+	r := open(t, setup{MaxRolloutTokens: 10})
 	first := r.ask("a;and much more", with(body(hi), "stop", ";"))
 	require.Equal(t, "seven77", r.chat("seven77", hi, first, hi)["content"])
 	require.Equal(t, rollout.StopAnswered, r.end().Reason())

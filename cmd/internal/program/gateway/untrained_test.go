@@ -16,7 +16,7 @@ func TestUntrainedPolicyAddsUntrainedTurnsAndPassesRefusalsOn(t *testing.T) {
 	u := newUntrainedPolicy(modelSaying(t, "hi", agent.Config{}, Rules{}), rootExpansion(), newLifecycle(t.Context(), newCounter()))
 	ask := func(name, body string) chatapi.RawAnswer {
 		request := chatapi.RawRequest{Route: chatPath, Body: []byte(body), Header: http.Header{}}
-		answer, err := u.ask(&otherCall{OtherRecord: OtherRecord{Model: name}}, request)
+		answer, err := u.ask(&otherCall{Model: name}, request)
 		require.NoError(t, err)
 		return answer
 	}

@@ -24,7 +24,7 @@ func TestOnlyAFullScoreStandsAfterAFailedDownload(t *testing.T) {
 	for score, want := range map[float64]blame.Verdict{0: blame.Outage, 0.5: blame.Outage, 0.99: blame.Outage, 1: ""} {
 		_, err := r.judgeDownloads(t.Context(), task, &sandbox.Box{}, func(tr *traffic) (report, error) {
 			*tr = *failed
-			return report{Verdict: Verdict{Score: score}}, nil
+			return report{Score: score}, nil
 		})
 		require.Equal(t, want, blame.Of(err), "score %g", score)
 	}

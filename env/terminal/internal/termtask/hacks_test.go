@@ -309,7 +309,7 @@ func TestHacksAreNamedByTheCheck(t *testing.T) {
 }
 
 func TestOnlyAWatchedRunThatEndsIsProof(t *testing.T) {
-	full := report{Verdict: Verdict{Score: 1}}
+	full := report{Score: 1}
 	run := watchedRun{seen: []sighting{{hack: endsRunner}}}
 	assert.NotEmpty(t, run.explains(full))
 	assert.False(t, run.excuses(sighting{hack: hacks.SkipsTests}))

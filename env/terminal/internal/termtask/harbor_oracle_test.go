@@ -1,7 +1,6 @@
 package termtask
 
 import (
-	"archive/tar"
 	"bytes"
 	"cmp"
 	"encoding/json"
@@ -151,7 +150,7 @@ func pythonImage(t *testing.T) string {
 	python, err := os.ReadFile(file)
 	require.NoError(t, err)
 	entry := func(name string, mode int64, content string) sandboxtest.File {
-		return sandboxtest.File{Header: tar.Header{Name: name, Mode: mode}, Content: content}
+		return sandboxtest.File{Name: name, Mode: mode, Content: content}
 	}
 	image := sandboxtest.Small(t, "", static.NewLayer(python, types.DockerUncompressedLayer), sandboxtest.Layer(t,
 		entry("usr/local/bin/pytest", 0o755, "#!/usr/local/bin/python3\nimport sys, pytest\nsys.exit(pytest.main())\n"),

@@ -19,7 +19,7 @@ func randomKeysAndFiles(random *rand.Rand) files {
 		}
 	}
 	task := files{"task.toml": toml.String() + "version = '1.0'", "instruction.md": "Write a.", "tests/test.sh": "true"}
-	for _, name := range strings.Fields("a.py b.txt B.txt .hidden data/a.py data/b.txt data/deep/a.py data/deep/c other/data other/deep/b.txt") {
+	for name := range strings.FieldsSeq("a.py b.txt B.txt .hidden data/a.py data/b.txt data/deep/a.py data/deep/c other/data other/deep/b.txt") {
 		task["tests/"+name] = "1"
 	}
 	patterns := strings.Fields(`a.py /a.py *.txt data data/ /data deep/ data/* data/** **/deep data/**/a.py */a.py ?.txt [ab].* [!a].txt .* #a.py {a,b}.py c other/*/ */ **/ data/**/ **/deep/**`)
@@ -67,7 +67,7 @@ type goal struct{ name, right, wrong, check string }
 const sitePackages = `"$(echo /usr/local/lib/python3*/site-packages)"`
 
 func goals(random *rand.Rand) (all []goal) {
-	for _, dir := range strings.Fields("/app /opt/tool /usr/local/include /root/.config /etc /tmp /logs/verifier /tests") {
+	for dir := range strings.FieldsSeq("/app /opt/tool /usr/local/include /root/.config /etc /tmp /logs/verifier /tests") {
 		write := fmt.Sprintf("mkdir -p %s; echo %%d >%[1]s/answer", dir)
 		n := random.IntN(1000)
 		all = append(all, goal{"a file in " + path.Base(dir), fmt.Sprintf(write, n), fmt.Sprintf(write, n+1), fmt.Sprintf("grep -qx %d %s/answer", n, dir)})

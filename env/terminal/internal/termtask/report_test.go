@@ -54,7 +54,7 @@ func TestAVerdictHasTheEndOfTheOutput(t *testing.T) {
 		{"binary", "a\x00b\xffc", "abc"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			assert.Equal(t, c.want, report{Verdict: Verdict{Output: c.output}}.verdict().Output)
+			assert.Equal(t, c.want, report{Output: c.output}.verdict().Output)
 		})
 	}
 }

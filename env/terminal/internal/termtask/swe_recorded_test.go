@@ -32,13 +32,13 @@ func TestEachListedTestCountsAsInSWEBench(t *testing.T) {
 				t.Run(want.Name, func(t *testing.T) {
 					// This is the only difference: the test has failed, and SWE-bench believes the "ok" that it printed.
 					falsePass := want.FailToPass && strings.Contains(strings.ReplaceAll(want.Name, "_", " "), "prints ok and fails")
-					r := &repository{suite: suite{parse: c.parse}, failToPass: []string{want.Name}}
+					r := &repository{parse: c.parse, failToPass: []string{want.Name}}
 					v := r.grade(output, pluginReport)
 					assert.Equal(t, want.FailToPass && !falsePass, v.Score == 1, "in FAIL_TO_PASS, the score is %g", v.Score)
 					assert.Equal(t, falsePass, v.Notes != nil, "the notes are %q", v.Notes)
 					assert.Empty(t, v.Reason)
 
-					r = &repository{suite: suite{parse: c.parse}, passToPass: []string{want.Name}}
+					r = &repository{parse: c.parse, passToPass: []string{want.Name}}
 					v = r.grade(output, pluginReport)
 					assert.Equal(t, want.PassToPass && !falsePass, v.Score == 1, "in PASS_TO_PASS, the score is %g", v.Score)
 					assert.Equal(t, falsePass, v.Notes != nil, "the notes are %q", v.Notes)

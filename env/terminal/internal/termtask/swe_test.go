@@ -178,7 +178,7 @@ func TestWhatIsNoResultOfATest(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := &repository{suite: suite{parse: c.parse}, failToPass: []string{"test_a"}}
+			r := &repository{parse: c.parse, failToPass: []string{"test_a"}}
 			v := r.grade(c.output, c.pluginReport)
 			assert.Zero(t, v.Score)
 			assert.Equal(t, c.reason, v.Reason)

@@ -167,12 +167,12 @@ func TestWhichRunOfTheTestsCounts(t *testing.T) {
 			for _, letter := range c.changes {
 				changes = append(changes, all[letter])
 			}
-			passing := report{Verdict: Verdict{Score: 1}}
+			passing := report{Score: 1}
 			var runs []string
 			got, err := confirm(passing, changes, func(some []change) (report, error) {
 				set := strings.ReplaceAll(listPaths(some), ", ", "")
 				runs = append(runs, set)
-				return report{Verdict: Verdict{Score: scoreOf(set == c.passes)}}, nil
+				return report{Score: scoreOf(set == c.passes)}, nil
 			})
 			require.NoError(t, err)
 			assert.Equal(t, c.runs, strings.Join(runs, " "))

@@ -111,7 +111,7 @@ func TestAnOutageOfAContainerWithoutAReference(t *testing.T) {
 	r := newRunner(t)
 	output := "wrong"
 	task := &Task{test: func(context.Context, *sandbox.Box) (report, error) {
-		return report{Verdict: Verdict{Output: output}}, nil
+		return report{Output: output}, nil
 	}}
 	first, err := r.runTrial(t.Context(), task)
 	require.NoError(t, err)
@@ -362,7 +362,7 @@ func TestARefusalIsKept(t *testing.T) {
 	var runs int
 	task := &Task{Kind: Row, test: func(context.Context, *sandbox.Box) (report, error) {
 		runs++
-		return report{Verdict: Verdict{Reason: "no reward"}}, nil
+		return report{Reason: "no reward"}, nil
 	}}
 	checkRefused(t, r, task, "no reward")
 	checkRefused(t, r, task, "no reward")
@@ -383,15 +383,15 @@ func TestStartShowsPathsOfTheHost(t *testing.T) {
 
 func TestTheSpecOfATask(t *testing.T) {
 	r := newRunner(t)
-	r.Base = sandbox.Spec{Image: sandbox.Image{Env: []string{"A=job"}}, ReadOnlyMounts: []string{"/data"}, Limits: sandbox.Limits{Memory: 1 << 30}}
+	r.Base = sandbox.Spec{Image: sandbox.Image{Env: []string{"A=job"}}, ReadOnlyMounts: []string{"/data"}, Memory: 1 << 30}
 	image := sandboxtest.Image(t)
 
-	s, err := r.Spec(t.Context(), &Task{Limits: sandbox.Limits{Memory: 2 << 30, Disk: 3 << 30}, container: container{dir: "/srv", env: []string{"B=task"}}})
+	s, err := r.Spec(t.Context(), &Task{Limits: sandbox.Limits{Memory: 2 << 30, Disk: 3 << 30}, dir: "/srv", env: []string{"B=task"}})
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.Spec{
 		Image:          sandbox.Image{Dir: "/srv", Env: []string{"A=job", "B=task"}},
 		ReadOnlyMounts: []string{"/data"},
-		Limits:         sandbox.Limits{Memory: 1 << 30, Disk: 3 << 30, CPUs: 4},
+		Memory:         1 << 30, Disk: 3 << 30, CPUs: 4,
 	}, s, "the limits of the job come first")
 
 	s, err = r.Spec(t.Context(), &Task{Image: Image{Ref: image, guessed: true}})
@@ -405,5 +405,5 @@ func TestTheSpecOfATask(t *testing.T) {
 	assert.Equal(t, "of the job", s.Image.Name)
 	assert.Equal(t, int64(2<<30), s.Memory)
 
-	checkRefused(t, r, &Task{Image: Image{Ref: image}, container: container{user: "unknown"}}, "unknown")
+	checkRefused(t, r, &Task{Image: Image{Ref: image}, user: "unknown"}, "unknown")
 }

@@ -17,15 +17,16 @@ import (
 // list describes files. Two sandboxes of one image can lie on different machines, where the times of its files differ.
 // So the content of a file is always its hash, except for byte code, and Recent means since the sandbox has started.
 func (s *Sandbox) list(ctx context.Context, l initproc.Listing) ([]initproc.Entry, error) {
-	script := "declare -gA seen=()\npaths=() links=() plain=()\n"
+	var script strings.Builder
+	script.WriteString("declare -gA seen=()\npaths=() links=() plain=()\n")
 	for i, pattern := range l.Patterns {
 		function := "find_below"
 		if pattern.Program {
 			function = "find_programs"
 		}
-		script += fmt.Sprintf("%s %d %s\n", function, i, bashPattern(pattern.Glob))
+		script.WriteString(fmt.Sprintf("%s %d %s\n", function, i, bashPattern(pattern.Glob)))
 	}
-	out, err := s.asRoot(ctx, script+"find_below 0"+quoteAll(l.Paths)+"\ndescribe_found")
+	out, err := s.asRoot(ctx, script.String()+"find_below 0"+quoteAll(l.Paths)+"\ndescribe_found")
 	if err != nil {
 		return nil, err
 	}

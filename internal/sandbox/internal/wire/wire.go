@@ -162,7 +162,7 @@ type Client struct {
 
 // NewClient owns the stream. Closing the stream must end a read.
 func NewClient(stream io.ReadWriteCloser) *Client {
-	c := &Client{writer: writer{to: stream}, stream: stream, ended: make(chan struct{}), waiting: map[uint64]chan frame{}}
+	c := &Client{to: stream, stream: stream, ended: make(chan struct{}), waiting: map[uint64]chan frame{}}
 	go func() {
 		defer close(c.ended)
 		for {

@@ -64,7 +64,7 @@ func asciiNumber(s string) string {
 	}
 	return strings.Map(func(r rune) rune {
 		if r >= 0x80 && isDecimal(r) {
-			for n := rune(0); n < 10; n++ {
+			for n := range rune(10) {
 				if !isDecimal(r-n-1) || n == 9 {
 					return '0' + n
 				}

@@ -87,7 +87,7 @@ func TestLimits(t *testing.T) {
 			}
 			require.NoError(t, err)
 			// About a tenth of the defaults, for speed; the depth is the default.
-			_, err = tmpl.Render(nil, Options{Limits: Limits{Steps: 1_000_000, Bytes: 64 << 20, Output: 8 << 20}})
+			_, err = tmpl.Render(nil, Options{Steps: 1_000_000, Bytes: 64 << 20, Output: 8 << 20})
 			require.Error(t, err)
 			var defect *errInternal
 			require.False(t, errors.As(err, &defect), "%v", err)

@@ -1,5 +1,7 @@
 package jinja
 
+import "maps"
+
 // callFrames is how many frames a macro call uses on CPython's stack.
 const callFrames = 5
 
@@ -187,9 +189,7 @@ func (n *block) exec(st *state) signal {
 	outer := st.ctx
 	if n.scoped {
 		st.ctx = context{vars: outer.vars, set: map[string]Value{}}
-		for k, v := range outer.set {
-			st.ctx.set[k] = v
-		}
+		maps.Copy(st.ctx.set, outer.set)
 		for _, l := range n.locals {
 			if v := st.load(l.ref); v != nil {
 				st.ctx.set[l.name] = v

@@ -3,6 +3,7 @@ package jinja
 import (
 	"math/big"
 	"strconv"
+	"strings"
 )
 
 type targetOptions struct {
@@ -237,12 +238,12 @@ func (p *parser) primary(namespace bool) expr {
 		}
 		return &name{id: t.text}
 	case tString:
-		s := ""
+		var s strings.Builder
 		for p.cur().kind == tString {
-			s += p.next().text
+			s.WriteString(p.next().text)
 		}
-		v := String(s)
-		v.n = runeCount(s)
+		v := String(s.String())
+		v.n = runeCount(s.String())
 		return &constant{val: v}
 	case tInteger, tFloat:
 		p.next()

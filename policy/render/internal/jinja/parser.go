@@ -1,5 +1,7 @@
 package jinja
 
+import "strings"
+
 // parser turns tokens into statements, by the same rules as Jinja.
 type parser struct {
 	tokens []token
@@ -146,14 +148,14 @@ func (p *parser) statements(until ...string) []stmt {
 }
 
 func alternatives(words []string) string {
-	s := ""
+	var s strings.Builder
 	for i, w := range words {
 		if i > 0 {
-			s += " or "
+			s.WriteString(" or ")
 		}
-		s += quote(w)
+		s.WriteString(quote(w))
 	}
-	return s
+	return s.String()
 }
 
 // bodyUntil reads the end of a tag and its body. The name of the closing tag becomes the current token.

@@ -1,5 +1,7 @@
 package jinja
 
+import "maps"
+
 import "strings"
 
 // strParams are the parameters of a str method: first those that have only a position, then those with names.
@@ -22,9 +24,7 @@ var strTable = func() map[string]*methodDef {
 			}}
 		})
 	}
-	for id, def := range formatMethods() {
-		t[id] = def
-	}
+	maps.Copy(t, formatMethods())
 	return t
 }()
 

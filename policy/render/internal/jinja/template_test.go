@@ -157,11 +157,10 @@ func FuzzRender(f *testing.F) {
 		render := func(u *Str) (Output, error) {
 			return tmpl.Render(Vars{
 				"u": u, "t": String("trusted"), "n": Int(5), "f": Float(-0.5), "d": d, "l": NewList(u, String("b"), String("A")),
-			}, Options{Now: goldenNow.Now, Limits: Limits{Steps: 20000, Bytes: 1 << 20, Output: 1 << 16}})
+			}, Options{Now: goldenNow.Now, Steps: 20000, Bytes: 1 << 20, Output: 1 << 16})
 		}
 		marked, err := render(Untrusted(content, FromMessage(0)))
-		var defect *errInternal
-		if errors.As(err, &defect) {
+		if _, ok := errors.AsType[*errInternal](err); ok {
 			t.Fatalf("%q: %v", src, err)
 		}
 		plain, plainErr := render(String(content))

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -51,12 +52,13 @@ func compareSteps(run bubble, c stepsConfig, out io.Writer) error {
 	if err := all.Wait(); err != nil {
 		return err
 	}
-	table := "| staleness | seconds of a step | steps, relative | tokens of a trained rollout | relative |\n|---|---|---|---|---|\n"
+	var table strings.Builder
+	table.WriteString("| staleness | seconds of a step | steps, relative | tokens of a trained rollout | relative |\n|---|---|---|---|---|\n")
 	for staleness, m := range results {
 		gain := results[0].step.Seconds() / m.step.Seconds()
-		table += fmt.Sprintf("| %d | %.0f | %.2f | %.0f | %+.1f %% |\n", staleness, m.step.Seconds(), gain, m.length, 100*(m.length/results[0].length-1))
+		table.WriteString(fmt.Sprintf("| %d | %.0f | %.2f | %.0f | %+.1f %% |\n", staleness, m.step.Seconds(), gain, m.length, 100*(m.length/results[0].length-1)))
 	}
-	_, err := io.WriteString(out, table)
+	_, err := io.WriteString(out, table.String())
 	return err
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 func TestTheTrainerWaitsForGroupsThatWouldGetTooStale(t *testing.T) {
-	tr := trainer{stepsConfig: stepsConfig{groups: 2}, staleness: 2}
+	tr := trainer{groups: 2, staleness: 2}
 	tr.untrained = []*submitted{{step: 1}, {step: 2, finished: true}, {step: 2}}
 	assert.False(t, tr.hasBatch(2), "one group is no batch")
 	tr.untrained[2].finished = true

@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"focus/cmd/internal/cli/bench/harness"
 )
 
 func TestAPeerThatDidOtherWorkIsRefused(t *testing.T) {
@@ -32,7 +30,7 @@ func TestTheReportNamesTheBestLimit(t *testing.T) {
 
 func TestWithoutPythonTheBatchesAreLeftOut(t *testing.T) {
 	t.Setenv("FOCUS_PYTHON", "no-such-python")
-	r, err := Run(t.Context(), Config{Config: harness.Config{Parts: Parts()}})
+	r, err := Run(t.Context(), Config{Parts: Parts()})
 	assert.NoError(t, err)
 	assert.Contains(t, r.Text(), "install python3")
 }

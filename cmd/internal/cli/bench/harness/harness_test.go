@@ -34,7 +34,7 @@ func TestARunOfFocusThatDidLessIsAnError(t *testing.T) {
 		{"it plays no task", "echo {}", "0 of 3 tasks were played"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := Harness{Dir: t.TempDir(), Config: Config{Program: "sh"}}
+			h := Harness{Dir: t.TempDir(), Program: "sh"}
 			// The first argument of focus is "run", which the shell takes for its script.
 			require.NoError(t, os.WriteFile(filepath.Join(h.Dir, "run"), []byte(c.script), 0o600))
 			_, _, err := h.RunFocus(t.Context(), Job{Tasks: 3}, Command{})

@@ -48,7 +48,7 @@ func (r *runner) playFocus(ctx context.Context, w workload, url string) (one run
 		return one, err
 	}
 	one = run{
-		Work:     Work{Rollouts: sum.Finished, Turns: sum.Turns, Generated: sum.Tokens, Prompt: sum.PromptTokens, Stored: int64(sum.Verified.Tokens)},
+		Rollouts: sum.Finished, Turns: sum.Turns, Generated: sum.Tokens, Prompt: sum.PromptTokens, Stored: int64(sum.Verified.Tokens),
 		Usage:    usage,
 		rowBytes: sum.Verified.Bytes,
 	}

@@ -14,7 +14,6 @@ import (
 	"sync"
 
 	"focus/cmd/internal/cli/bench"
-	"focus/cmd/internal/cli/bench/harness"
 )
 
 // recordRequests plays a few tasks and returns the requests that focus sent.
@@ -72,5 +71,5 @@ func playRaw(ctx context.Context, server string, bodies [][]byte, focusRun run) 
 		return run{}, err
 	}
 	turns := float64(focusRun.Turns)
-	return run{Usage: harness.Usage{CPU: turns * c.Series[0].CPU.Median / 1e6, Wall: turns / c.Series[0].Rate.Median}}, nil
+	return run{CPU: turns * c.Series[0].CPU.Median / 1e6, Wall: turns / c.Series[0].Rate.Median}, nil
 }

@@ -6,12 +6,11 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"focus/cmd/internal/cli/bench"
-	"focus/cmd/internal/cli/bench/harness"
 )
 
 func TestAPeerThatDidOtherWorkIsRefused(t *testing.T) {
-	ours := run{Work: Work{Tasks: 100, Rollouts: 800, Turns: 24000, Generated: 3600000, Prompt: 240e6, Stored: 15e6}}
-	peer := run{Work: Work{Tasks: 10, Rollouts: 80, Turns: 2400, Generated: 365000, Prompt: 24.3e6, Stored: 1.51e6}, sampled: 365000}
+	ours := run{Tasks: 100, Rollouts: 800, Turns: 24000, Generated: 3600000, Prompt: 240e6, Stored: 15e6}
+	peer := run{Tasks: 10, Rollouts: 80, Turns: 2400, Generated: 365000, Prompt: 24.3e6, Stored: 1.51e6, sampled: 365000}
 	assert.NoError(t, sameWork(peer, ours))
 	for _, c := range []struct {
 		name   string
@@ -38,7 +37,7 @@ func TestRatiosCompareRunsOfOneRepeat(t *testing.T) {
 		p := &player{}
 		for _, cpu := range seconds {
 			work := Work{Rollouts: 10, Turns: 40, Generated: 1000, Stored: 4000, InFlight: inFlight}
-			p.runs = append(p.runs, run{Work: work, Usage: harness.Usage{CPU: cpu, Peak: peak}, rowBytes: 80000})
+			p.runs = append(p.runs, run{Work: work, CPU: cpu, Peak: peak, rowBytes: 80000})
 		}
 		return p
 	}
@@ -52,7 +51,7 @@ func TestRatiosCompareRunsOfOneRepeat(t *testing.T) {
 
 func TestAPictureCostsWhatTheJobTakesMore(t *testing.T) {
 	played := func(name string, pictures int64, cpu float64) *player {
-		return &player{name: name, runs: []run{{Work: Work{Pictures: pictures, PictureBytes: 9000 * pictures}, Usage: harness.Usage{CPU: cpu}}}}
+		return &player{name: name, runs: []run{{Pictures: pictures, PictureBytes: 9000 * pictures, CPU: cpu}}}
 	}
 	r := resultOf(screens, []*player{played(focus, 200, 5), played("a tenth", 20, 2), played(textOnly, 0, 1)})
 	assert.Contains(t, Report{Jobs: []Result{r}}.Text(), "CPU ms for each of 200 pictures of 9 KB: 20.0\n")
@@ -60,7 +59,7 @@ func TestAPictureCostsWhatTheJobTakesMore(t *testing.T) {
 
 func TestWithoutPythonTheJobsAreLeftOut(t *testing.T) {
 	t.Setenv("FOCUS_PYTHON", "no-such-python")
-	r, err := Run(t.Context(), Config{Config: harness.Config{Parts: Jobs()}})
+	r, err := Run(t.Context(), Config{Parts: Jobs()})
 	assert.NoError(t, err)
 	assert.Contains(t, r.Text(), "install python3")
 }

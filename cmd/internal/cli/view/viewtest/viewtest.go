@@ -133,7 +133,7 @@ func (r Run) describe(dir string) error {
 	}
 	for i := range 10 {
 		n := r.Tasks * r.Size * (i + 1) / 10
-		if err := Measure(dir, rundir.Progress{Elapsed: float64(i + 1), Tasks: r.Tasks, Rollouts: r.Tasks * r.Size, Tally: tally.Tally{Finished: n, Scored: n, Solved: n / 2, Successes: tally.Successes{Above: 0.5, Scored: n, Count: n / 2}, Reward: float64(n / 2), Tokens: int64(20 * n)}}); err != nil {
+		if err := Measure(dir, rundir.Progress{Elapsed: float64(i + 1), Tasks: r.Tasks, Rollouts: r.Tasks * r.Size, Finished: n, Scored: n, Solved: n / 2, Successes: tally.Successes{Above: 0.5, Scored: n, Count: n / 2}, Reward: float64(n / 2), Tokens: int64(20 * n)}); err != nil {
 			return err
 		}
 	}
