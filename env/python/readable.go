@@ -46,7 +46,7 @@ func (h *Host) AddValues(ctx context.Context, values map[string]string) {
 	}
 }
 
-// CheckValues gives the warning value-unreadable for each tool or step that has returned only unreadable values so
+// CheckValues gives the warning value-unreadable for each tool, step or flag that has returned only unreadable values so
 // far, and reports whether there is none. Call it when a group has ended. At the first such value it would be too
 // early, because the model may have caused that one, as with `object()` in a tool that evaluates code.
 func (h *Host) CheckValues() bool {

@@ -158,6 +158,8 @@ type work struct {
 	Memory engine.Memory
 	// Opening is for a worker that has not opened the task's source yet.
 	Opening job.Opening
+	// Readable is [job.Live.Readable] of the owner.
+	Readable []string
 }
 
 // delivery has a [result]. The answer is false if the owner takes nothing more from this member.
@@ -177,6 +179,8 @@ type result struct {
 	Failure  *failure
 	// Warnings has the warning of the worker that stops the job, if there is one.
 	Warnings []notice.Warning
+	// Readable is [job.Live.Readable] of the worker.
+	Readable []string
 }
 
 // failure is what can be sent of a [rollout.Failure] of the infrastructure.

@@ -36,6 +36,7 @@ func (p *ownerRun) grantTask(ctx context.Context, c claim) (g grant, err error) 
 	if g.Verdict.plays() {
 		w.Memory = p.MemoryOf(w.Task)
 		w.Opening = p.job.OpeningOf(w.Task)
+		w.Readable = p.job.Readable()
 		// With the replies of earlier plays, the worker does not ask the model for these turns again.
 		w.Replies = p.Log.Export(c.Key)
 		g.Work, err = p.queue.Pack(ctx, w)
@@ -73,6 +74,7 @@ func (p *ownerRun) receive(ctx context.Context, d delivery) (bool, error) {
 	if missing := lacking(p.pictures, hashesOf(r.Rows.Pictures())); len(missing) > 0 {
 		return false, fmt.Errorf("the owner has not got picture %s of the rows", missing[0])
 	}
+	p.job.AddReadable(ctx, r.Readable)
 	// The error of a group that cannot be written ends the run. The worker must not send that group again.
 	err := p.accept(m, e.Task, r)
 	return err == nil, nil

@@ -93,6 +93,7 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 			t.failedBefore = w.Broken
 			t.change(func() { t.memories[key] = w.Memory })
 			t.log.Import(key, w.Replies)
+			t.job.AddReadable(ctx, w.Readable)
 			return w.Task, nil
 		}
 	}
@@ -186,6 +187,7 @@ func (t *tasks) Write(g engine.Group) error {
 		r.Failure = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Plan.Hiding(ctx)).Scrub(f.Detail), Verdict: blame.Of(f)}
 	}
 	r.Warnings = t.s.job.stoppingWarnings(ctx)
+	r.Readable = t.job.Readable()
 	if !t.s.welcome.Driven { // the run of a trainer keeps no replies
 		r.Replies = t.log.Export(key)
 	}

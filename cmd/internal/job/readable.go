@@ -20,6 +20,26 @@ func (l *Live) verify(ctx context.Context, task rollout.Task) error {
 	return l.methods.Verify(ctx, task)
 }
 
+// Readable names the tools and steps that have returned a readable value. A coordinator and its workers tell each other,
+// or a new worker would stop the job at a value that the model has caused.
+func (l *Live) Readable() (names []string) {
+	for name, complaint := range l.python.Values() {
+		if complaint == "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// AddReadable takes the result of [Live.Readable] in another process.
+func (l *Live) AddReadable(ctx context.Context, names []string) {
+	values := map[string]string{}
+	for _, name := range names {
+		values[name] = ""
+	}
+	l.python.AddValues(ctx, values)
+}
+
 // restoreValues tells a resumed run which tools have returned readable values. The log answers for the rollouts that
 // have ended, so without this a run would pass what has stopped it, or stop at a reply that it has once accepted.
 func (l *Live) restoreValues(ctx context.Context, dir string) error {
