@@ -149,6 +149,15 @@ class Environments(Played):
         self.assertEqual(tool["parameters"]["properties"]["x"]["description"], "How far.\nmetres")
 
 
+class Inventory(Played):
+    def test_it_chooses_no_tools_when_it_is_empty_or_gets_the_name_of_a_method(self) -> None:
+        source = "class Shed:\n def reset(self): self.tools = ['hammer']\n def hold(self, things: list[str]):\n"
+        self.load("environment", source + "  'Holds.'\n  self.tools = things\n def saw(self): 'Saws.'", "Shed")
+        self.assertNotIn("tools", self.ask("open", row={}, messages=[]))
+        for things in [], ["saw"]:
+            self.assertNotIn("tools", self.ask("step", call={"name": "hold", "arguments": {"things": things}}))
+
+
 class Managers(Played):
     def setUp(self) -> None:
         super().setUp()

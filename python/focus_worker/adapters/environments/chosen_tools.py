@@ -55,8 +55,11 @@ class WithChosenTools(WithTools):
             described = await schemas_now(call, state, described)
         elif of_row := call.frame.get("tools"):  # the frame of a step has none
             described = cast("list[ToolSchema]", of_row)
-        names = await names_now(call, state)
+        names = None if before.has_inventory else await names_now(call, state)
         if names is not None and not self.are_methods(names, before):
+            # A player who drops the last thing of an inventory must not lose the methods with it.
+            if names and not self.has_operation:
+                return before._replace(has_inventory=True)
             names = None
         if names == before.names and described is before.described:
             return last

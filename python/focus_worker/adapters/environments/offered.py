@@ -24,6 +24,7 @@ class Offer(NamedTuple):
     unchecked: Sequence[str] = ()  # the names of those whose arguments focus does not check
     described: Sequence[ToolSchema] = ()  # those that the method `operation` runs
     names: Sequence[str] | None = None  # the attribute `tools`, if that has chosen the methods
+    has_inventory: bool = False  # that attribute has been a list of other things, so it chooses nothing
 
 
 def has_operation(kind: type) -> bool:
