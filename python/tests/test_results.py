@@ -133,6 +133,23 @@ class Results(ObjectTest):
     def test_the_model_cannot_stop_the_job_with_an_unreadable_value(self):
         self.assertEqual(self.shell({"One.": ["object()", "1"]}), ["1", "<object object>"])
 
+    def test_a_text_is_an_end_flag_only_beside_false_ones(self):
+        class Game:
+            def reset(self):
+                pass
+
+            def step(self, reply: str):
+                return "On.", 1, reply == "End." and "won"
+
+        self.assertEqual(next(iter(self.played({"Play.": [0]}, env=Game).episodes())).reward, 2)
+
+        class Status(Game):
+            def step(self, reply: str):
+                return "On.", 1, "running"
+
+        with self.assertRaisesRegex(JobError, "Status.step returned 'running' as an end flag"):
+            self.played({"Play.": [0]}, env=Status)
+
     def test_a_resume_remembers_the_readable_values(self):
         # The second task stops the first run. The only value of the resumed run is unreadable.
         calls = {"One.": ["1"], "Two.": [], "Three.": ["object()"]}

@@ -57,8 +57,8 @@ var (
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
 		"Set `env.convention`, or change the class as the warning says.")
 	ValueUnreadable = define("value-unreadable",
-		"A tool or `step` has returned only values that the model cannot read, such as an object without `__str__`.",
-		"Return a text or data. If only the model's own arguments cause such values, write `warnings: {value-unreadable: show}`. It then reads the name of the type.").stops()
+		"A tool or `step` has returned only values that the model cannot read, such as an object without `__str__`. Or a flag such as `\"won\"` comes from a function that has never given a false one.",
+		"Return a text or data, and a boolean as a flag. If only the model's own arguments cause such values, write `warnings: {value-unreadable: show}`. It then reads the name of the type.").stops()
 	RewardsAdded = define("rewards-added",
 		"Both `step` and `get_reward` of a class give rewards. If `get_reward` returns the sum of the steps, adding both would count it twice.",
 		"To add both, write `add_get_reward = True` in the class, or `False` to count only those of `step`.").stops()

@@ -18,7 +18,6 @@ from .values import SCALARS, native
 
 LONGEST_VALUE = 120  # characters of a value in an error
 MAX_NESTING = 32  # of data that `is_data` searches, because a list can contain itself
-FLAG_ADVICE = "Return True or False"
 
 SHORT = reprlib.Repr()
 SHORT.maxstring = SHORT.maxother = 10 * LONGEST_VALUE  # its own cut must lie behind that of `shown`
@@ -79,7 +78,6 @@ def only_item(value: object) -> object:
 def listed_flag(value: object) -> bool | None:
     """Reads a boolean, 0 or 1, also of NumPy or torch, and also alone in a list. It returns None for any other form."""
     item = only_item(value)
-    # 0.0 is more likely a reward in the place of the flag.
     return bool(item) if isinstance(item, int) and item in (0, 1) else None
 
 
@@ -91,14 +89,6 @@ def condition(value: object) -> bool | None:
     if value is None or isinstance(value, re.Match) or type(value) in (str, list, tuple, set) and not value:
         return bool(value)
     return listed_flag(value)
-
-
-def as_flag(function: object, place: str, value: object) -> bool:
-    """Returns a flag, such as the one that ends an episode."""
-    flag = value if type(value) is bool else condition(value)
-    if flag is None:
-        raise refusal(function, place, value, FLAG_ADVICE)
-    return flag
 
 
 def listed_text(value: object) -> str | None:

@@ -146,20 +146,25 @@ class Reader:
 
     def report(self, name: str, advice: str = ADVICE) -> None:
         """Tells focus whether a function has returned a readable value, unless it has done so before."""
-        if name in READABLE:
-            return
-        if not self.unreadable:
-            READABLE.add(name)
-        NEWS[name] = self.unreadable and (
+        complaint = self.unreadable and (
             f"{name} returned a value with an object of the class {self.unreadable}, which the model cannot read. "
             f"It has returned no readable value so far. {advice}"
         )
+        report(name, complaint)
 
     def require(self, function: object, place: str) -> None:
         """Stops the job for an unreadable value that no reply of the model can have caused."""
         if self.unreadable:
             value = Verbatim(f"an object of the class {self.unreadable}, which the model cannot read,")
             raise refusal(name_of(function), place, value, ADVICE)
+
+
+def report(name: str, complaint: str) -> None:
+    """Tells focus of a value, unless the function has returned a good one before. A good one has no complaint."""
+    if name not in READABLE:
+        NEWS[name] = complaint
+        if not complaint:
+            READABLE.add(name)
 
 
 def news() -> dict[str, str]:

@@ -14,6 +14,7 @@ import sys
 import types
 from unittest import mock
 
+from focus_worker.boundary import readable
 from focus_worker.runtime.blame import JobError
 from focus_worker.runtime.calls import Unsupported
 from played import Played, sample
@@ -118,7 +119,7 @@ OBJECTS = each(BOARD, "blocks", "tool message", "message object", "message objec
 OBSERVATIONS = PRINTED | OBJECTS | each(BOARD, "message", "messages", "tuple of messages") | {"none": ""}
 OBSERVATIONS["message of an object"] = str(Board(BOARD))
 BOOLEANS = each(True, "true", "one", "one true") | each(False, "false", "zero", "one false")
-FLAGS = BOOLEANS | each(False, "none", "empty text", "empty list")
+FLAGS = BOOLEANS | each(False, "none", "empty text", "empty list") | {"float of one": True}
 SCORES = each(0.5, "float", "fraction", "decimal", "one number", "scored record", "equal scores", "equal numbers")
 SCORES |= each(0.5, "explained number", "verdict", "object with a reward") | {"none": None, "two": 2, "float of one": 1}
 SCORES |= {name: float(flag) for name, flag in BOOLEANS.items()}
@@ -162,8 +163,13 @@ class Forms(Played):
     def through(self, entrance, value):
         """Returns what focus makes of a value, or REFUSED. self.warnings then has the warnings or the error."""
         self.odd.given, self.warnings = {entrance: value}, ""
+        readable.READABLE.clear()
+        readable.NEWS.clear()
         try:
-            return self.read(entrance)
+            got = self.read(entrance)
+            if entrance in ("done", "truncated") and (complaint := "".join(readable.news().values())):
+                raise JobError(complaint)  # as focus does when the group has ended
+            return got
         except Exception as error:
             if not isinstance(error, (JobError, Unsupported)) and type(error).__name__ != "NoScore":
                 raise
@@ -216,6 +222,19 @@ class Forms(Played):
         for name in ("text of a flag", "flags"):
             self.assertIs(self.through("done", VALUES[name]), REFUSED, name)
         self.assertIs(self.through("fourth", value=True), REFUSED)
+
+    def test_a_game_ends_where_it_would_in_a_loop_of_python(self):
+        source = "import re\nclass Game:\n def reset(self): pass\n def step(self, reply: str): return '', 1, %s"
+        for flag in "reply and 'X'", "reply and 2", "re.findall('a', reply)", "float(bool(reply))", "reply or None":
+            readable.READABLE.clear()
+            self.assertEqual(self.play(source % flag, "Game", {}, ["", "aa", "aa"])[0], 2, flag)
+            self.assertEqual(readable.news()["Game.step: an end flag"], "", flag)
+
+    def test_a_reward_in_the_place_of_the_flag_is_refused(self):
+        source = "class Game:\n def reset(self): pass\n def step(self, reply: str): return '', False, %s"
+        for reward in "0.0", "-1":
+            with self.assertRaisesRegex(JobError, "they may be swapped"):
+                self.play(source % reward, "Game", {}, ["go"])
 
     def test_a_step_cannot_speak_for_the_model_unseen(self):
         self.load_for("observation")

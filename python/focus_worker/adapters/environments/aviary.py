@@ -6,7 +6,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from ...boundary.forms import as_flag
 from ...boundary.hints import hint_of, options_of
 from ...boundary.messages import Message, check_roles, for_wire, listed, prompt_of
 from ...boundary.results import as_score
@@ -16,6 +15,7 @@ from ...runtime.calls import Call, Unsupported
 from .base import Environment, Options
 from .offered import Offer
 from .resets import columns_for
+from .steps import read_ends
 
 if TYPE_CHECKING:
     from ...runtime.frames import Frame
@@ -136,7 +136,7 @@ class Aviary(Environment):
         if not calls and self.takes_plain_messages:
             action = AviaryMessage(role="assistant", content=reply["content"])
         observations, reward, *flags = await call.run(state.step, action)
-        done = any([as_flag(state.step, "an end flag", flag) for flag in flags])  # noqa: C419 - each flag must be read
+        done = read_ends(state.step, reward, flags)
         messages = for_wire(state.step, observations)
         check_roles(state.step, messages)
         messages = in_order_of([one["id"] for one in calls], messages)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ...boundary.defaults import lacks
-from ...boundary.forms import as_flag
+from ...boundary.flags import as_flag
 from ...boundary.messages import for_wire, prompt_of
 from ...boundary.results import as_score
 from ...runtime.calls import Call, Unsupported

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import numbers
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ...boundary.forms import as_flag, listed_flag, only_item, refusal
+from ...boundary.flags import as_flag
+from ...boundary.forms import listed_flag, only_item, refusal
 from ...boundary.messages import messages_in
 from ...boundary.pictures import has_picture
 from ...boundary.results import text_of
@@ -33,7 +35,7 @@ def read_step(step: object, result: object) -> Step:
         raise refusal(step, "its result", result, f"It has too many values. Return {FIVE_VALUES}")
     observation, reward, *flags = result
     info = flags.pop() if len(flags) > 1 else None
-    done = any([as_flag(step, "an end flag", flag) for flag in flags])  # noqa: C419 - each flag must be read
+    done = read_ends(step, reward, flags)
     if info is None or type(info) is dict:
         return Step(observation, reward, done, info)
     truncated = listed_flag(info)
@@ -44,6 +46,21 @@ def read_step(step: object, result: object) -> Step:
         advice = f"If it ends the episode, return {FIVE_VALUES}. If not, put it into a dict"
         raise refusal(step, "its fourth value", info, advice)
     return Step(observation, reward, done or truncated, None)
+
+
+def read_ends(step: object, reward: object, flags: list[object]) -> bool:
+    """Says whether the end flag or `truncated` ends the episode."""
+    done = False
+    for place, flag in zip(("an end flag", "`truncated`"), flags):
+        if type(flag) is not bool and is_swapped(reward, flag):
+            raise refusal(step, place, flag, f"The reward is a boolean, so they may be swapped. Return {FIVE_VALUES}")
+        done |= as_flag(step, place, flag)
+    return done
+
+
+def is_swapped(reward: object, flag: object) -> bool:
+    is_score = isinstance(only_item(flag), numbers.Number) and listed_flag(flag) is None
+    return is_score and isinstance(only_item(reward), bool)
 
 
 def names_truncated(step: object, result: tuple[object, ...]) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Protocol
 
-from ...boundary.forms import as_flag
+from ...boundary.flags import as_flag
 from ...boundary.messages import Message, add_observation, for_wire, prompt_of
 from ...boundary.metrics import metrics_of
 from ...boundary.pictures import has_picture, is_picture

@@ -10,7 +10,8 @@ from ...boundary.cells import typed_cell
 from ...boundary.columns import with_images
 from ...boundary.declarations import bound_keywords
 from ...boundary.defaults import lacks
-from ...boundary.forms import as_flag, name_of, shown
+from ...boundary.flags import as_flag
+from ...boundary.forms import name_of, shown
 from ...boundary.hints import hints_of
 from ...boundary.messages import Message, check_roles, field_of, for_wire, prompt_of
 from ...boundary.results import as_score

@@ -17,7 +17,7 @@ from focus_rollouts.context import (
     Trigger,
 )
 
-from ...boundary.forms import as_flag
+from ...boundary.flags import as_flag
 from ...boundary.hints import signature_of
 from ...boundary.signatures import is_async
 from ...runtime.calls import Unsupported
