@@ -36,12 +36,15 @@ func (w *World) relayed(f apply) apply {
 		return f
 	}
 	return func(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
+		if invalid, ok := a.(rollout.Invalid); ok && w.isMessageEnv() {
+			return w.relayInvalid(ctx, s, invalid, f)
+		}
 		written, ok := a.(rollout.Calls)
 		if !ok || len(written.Calls) == 0 {
 			return f(ctx, s, a)
 		}
 		if w.loaded.RelaysReply {
-			return w.relayReply(ctx, s, written, f)
+			return w.relayReply(ctx, s, written, "", f)
 		}
 		wrapped := rollout.Calls{Content: written.Content}
 		for i, c := range written.Calls {
@@ -67,12 +70,14 @@ func (w *World) relayed(f apply) apply {
 type relayedReply struct {
 	Content string     `json:"content"`
 	Calls   []toolCall `json:"calls"`
+	// Unparsed says why the parser has refused the reply.
+	Unparsed string `json:"unparsed,omitempty"`
 }
 
 // relayReply plays all calls of a reply as one step. aviary gives one reward for them, and runs them all even if the
 // first one ends the episode.
-func (w *World) relayReply(ctx context.Context, s env.Session, written rollout.Calls, f apply) (env.Session, *rollout.Transition, error) {
-	reply := relayedReply{Content: written.Content}
+func (w *World) relayReply(ctx context.Context, s env.Session, written rollout.Calls, unparsed string, f apply) (env.Session, *rollout.Transition, error) {
+	reply := relayedReply{Content: written.Content, Calls: []toolCall{}, Unparsed: unparsed}
 	for _, c := range written.Calls {
 		reply.Calls = append(reply.Calls, toolCall{c.Name, c.Arguments})
 	}

@@ -73,6 +73,8 @@ type World struct {
 	mu sync.Mutex
 	// tried says that a task was opened, and copies that a fork asks the worker for a copy.
 	tried, copies bool
+	// withoutCalls says that no parser reads the calls of the model.
+	withoutCalls bool
 }
 
 // loadedEnvironment is the answer to the `load` of an environment.
@@ -130,6 +132,11 @@ func (w *World) Abilities() env.Abilities {
 	defer w.mu.Unlock()
 	a := env.Abilities{Probe: w.probe, Tools: w.shownTools(), Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
 	a.ToolsVary, a.RowTools = w.loaded.ToolsVary, w.loaded.RowTools
+	if w.isMessageEnv() && !a.ToolsVary {
+		// The cookbook reads calls for each class, because one can describe its tools in its own words.
+		a.ToolsVary = !w.withoutCalls
+		a.WithoutToolCalls = w.fallBackToText
+	}
 	a.Metrics = w.metrics
 	a.Close = w.close
 	a.ReadsColumn = w.readsColumn

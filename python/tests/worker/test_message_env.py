@@ -26,6 +26,8 @@ class Calling(Door):
     async def step(self, message):
         self.history += [message, *({"role": "tool", "content": one.function.arguments} for one in message["tool_calls"])]
         return MessageStepResult(reward=0, episode_done=False, next_messages=self.history)
+class Named(Calling):
+    tools = ()
 class WithReset(Door):
     def __init__(self): pass
     def reset(self, code): Door.__init__(self, code)
@@ -63,8 +65,8 @@ class Doors(Played):
         ):
             self.assertEqual(self.ask("open", row={"code": 7, **row}, messages=prompt)["messages"], want)
 
-    def test_only_a_class_that_may_take_calls_needs_a_parser_for_them(self) -> None:
-        for name, want in {"Door": False, "hinted": False, "unhinted": True, "Calling": True}.items():
+    def test_only_a_class_that_may_name_tools_needs_a_parser_for_them(self) -> None:
+        for name, want in {"Door": False, "hinted": False, "unhinted": True, "Named": True, "Calling": False}.items():
             self.assertEqual(self.load("environment", DOORS, name)["tools_vary"], want, name)
         self.ask("open", row={"code": 7})
         reply = {"content": "", "calls": [{"name": "try", "arguments": {"code": n}} for n in (1, 2)]}

@@ -23,6 +23,7 @@ LETTERS = (["The answer is (B)"], "The answer is (A)")
 BOXES = ([r"\boxed{12}"], r"\boxed{13}")
 CITY = {"question": "How many live in Lisbon?", "answer": 5}
 LOOK, SUBMIT, LOST = call("lookup", city="Lisbon"), call("submit", answer="5"), call("lookup", city="Atlantis")
+MALFORMED = tokens.call("submit", "{5")
 # The row, the good replies and a wrong one, by the name in cookbook_tasks.py.
 TASKS: dict[str, tuple[dict[str, object], list[str], str]] = {
     "GSM8KMessageEnv": ({"question": "3 * 4?", "expected": "12", "system_prompt": "Be brief."}, *BOXES),
@@ -107,6 +108,7 @@ def case(name: str) -> Case:
     if name == "Atlas":
         make = cookbook_tasks.agent
         all_scripts[2:] = [Reply(wrong), Reply(SUBMIT)], [Reply(call("submit")), Reply(call("submit", answer=3))]
+    all_scripts.append([Reply(SUBMIT if name == "Atlas" else MALFORMED)])
     path = Path(f"{name}.jsonl").absolute()
     path.write_text(json.dumps(row))
     env: dict[str, object] = {"path": cookbook_tasks.__file__, "name": name}

@@ -19,7 +19,6 @@ from ...boundary.signatures import Signature
 from ...boundary.tool_objects import cookbook_class, is_tool_object, schema_of
 from ...runtime.blame import JobError
 from ...runtime.calls import Call, Unsupported
-from ...runtime.reach import Reach
 from .aviary import in_order_of
 from .base import Environment, Options, class_made_by
 from .offered import Offer
@@ -45,7 +44,7 @@ class MessageEnv(Environment):
         self.tools = [{"name": "call", "description": "", "parameters": {"type": "object"}}]
         self.relays = []
         self.kind = class_made_by(make) or object
-        self.tools_vary = may_take_calls(self.kind)
+        self.tools_vary = may_name_tools(self.kind)
         self.signature = Signature.of(make)
         self.either = not self.signature.missing(options)
 
@@ -104,6 +103,9 @@ class MessageEnv(Environment):
         message: Message = {"role": "assistant", "content": reply["content"]}
         if ids:
             message["tool_calls"] = list(map(tool_call, ids, reply["calls"]))
+        if error := reply.get("unparsed"):
+            unparsed = cookbook_class("renderers.base", "UnparsedToolCall")
+            message["unparsed_tool_calls"] = [unparsed(raw_text="", error=error)]
         result = await call.run(state.step, message)
         done = as_flag(state.step, "`episode_done`", result.episode_done)
         added = added_messages(state, list(result.next_messages or ()))
@@ -126,12 +128,11 @@ class MessageEnv(Environment):
         await super().release(call, state)
 
 
-def may_take_calls(kind: type) -> bool:
-    """Says whether the parser must read calls from the start. Otherwise the model needs no template that has them."""
+def may_name_tools(kind: type) -> bool:
+    """Says whether the job needs a parser for calls. Any other MessageEnv gets calls only if the model has a form for them."""
     if not hasattr(kind, "initial_observation") or kind.__name__ == "EnvFromMessageEnv":
         return True  # only its objects show what it is
-    # A class can describe its tools in its own words, and has no attribute `tools` then.
-    return any("tool_calls" in Reach(base, None).texts() for base in kind.__mro__ if "step" in vars(base))
+    return hasattr(kind, "tools") or "tools" in Signature.of(kind).names
 
 
 def tool_call(call_id: str, call: StepCall) -> object:
