@@ -133,6 +133,23 @@ class Results(ObjectTest):
     def test_the_model_cannot_stop_the_job_with_an_unreadable_value(self):
         self.assertEqual(self.shell({"One.": ["object()", "1"]}), ["1", "<object object>"])
 
+    def test_the_last_observation_is_never_read_so_it_decides_nothing(self):
+        class Game:
+            shown = ("On.", object())
+
+            def reset(self):
+                pass
+
+            def step(self, reply: str):
+                return self.shown[reply == "End."], 1, reply == "End."
+
+        class Blind(Game):
+            shown = (object(), "Over.")
+
+        self.assertEqual(next(iter(self.played({"Play.": []}, env=Game).episodes())).reward, 1)
+        with self.assertRaisesRegex(JobError, "step returned .* class object"):
+            self.played({"Play.": [0]}, env=Blind)
+
     def test_a_text_is_an_end_flag_only_beside_false_ones(self):
         class Game:
             def reset(self):

@@ -19,10 +19,10 @@ import (
 const evaluating = `
 class Game:
     def reset(self, shown):
-        self.shown = shown
+        self.shown = [shown]
 
     def step(self, reply: str):
-        return eval(self.shown), 1, True
+        return (eval(self.shown.pop()), 0, False) if self.shown else ("", 1, True)
 `
 
 func TestANewWorkerKnowsWhichStepsHaveReturnedReadableValues(t *testing.T) {

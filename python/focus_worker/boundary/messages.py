@@ -130,19 +130,28 @@ def add_observation(function: object, messages: list[Message], observation: obje
     return [*messages, {"role": "user", "content": content, "joins": True}]
 
 
-def observation_for_wire(function: object, observation: object) -> Any:
+def observation_for_wire(function: object, observation: object, *, done: bool) -> Any:
     """Returns the messages that the observation of a step stands for."""
-    reader = Reader()
-    if type(observation) is str:  # the usual case needs no search for pictures
-        written = [{"role": "user", "content": observation}]
-    elif observation is None:
+    if observation is None:
         return []
-    elif messages := messages_in(observation):  # an empty list can be an empty hand
+    # The usual case needs no search for pictures, and an empty list can be an empty hand.
+    if type(observation) is not str and (messages := messages_in(observation)):
         check_roles(function, messages)
-        written = for_wire(function, messages, reader)
-    else:
-        written = for_wire(function, [{"role": "user", "content": content_of(observation, reader)}], reader)
-    reader.report(name_of(function))
+        return step_for_wire(function, messages, done=done)
+    reader = Reader()
+    message = {"role": "user", "content": content_of(observation, reader)}
+    written = [message] if type(observation) is str else for_wire(function, [message], reader)
+    if not done:
+        reader.report(name_of(function))
+    return written
+
+
+def step_for_wire(function: object, messages: object, *, done: bool) -> Any:
+    """Returns the messages of a step. The model never reads those of the last one, so they say nothing about the others."""
+    reader = Reader()
+    written = for_wire(function, messages, reader)
+    if written and not done:
+        reader.report(name_of(function))
     return written
 
 

@@ -26,6 +26,10 @@ class Calling(Door):
     async def step(self, message):
         self.history += [message, *({"role": "tool", "content": one.function.arguments} for one in message["tool_calls"])]
         return MessageStepResult(reward=0, episode_done=False, next_messages=self.history)
+class Evaluating(Door):
+    async def step(self, message):
+        self.history += [message, {"role": "user", "content": eval(message["content"])}]
+        return MessageStepResult(reward=0, episode_done=False, next_messages=self.history)
 class Named(Calling):
     tools = ()
 class WithReset(Door):
@@ -72,6 +76,10 @@ class Doors(Played):
         reply = {"content": "", "calls": [{"name": "try", "arguments": {"code": n}} for n in (1, 2)]}
         answer = self.ask("step", call={"name": "call", "arguments": reply})
         self.assertEqual([one["content"] for one in answer["messages"]], ['{"code": 1}', '{"code": 2}'])
+
+    def test_an_unreadable_content_does_not_stop_the_job_at_once(self) -> None:
+        self.play(DOORS, "Evaluating", {"code": 7}, ["1", "object()"])
+        self.assertEqual([one["content"] for one in self.seen[1:]], ["1", "<object object>"])
 
     def test_what_cannot_be_played_exactly_is_refused(self) -> None:
         for name, row, error, text in (

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from ...boundary.hints import hint_of, options_of
-from ...boundary.messages import Message, check_roles, for_wire, listed, prompt_of
+from ...boundary.messages import Message, check_roles, listed, prompt_of, step_for_wire
 from ...boundary.results import as_score
 from ...boundary.schemas import checked_schema
 from ...boundary.signatures import Signature
@@ -137,7 +137,7 @@ class Aviary(Environment):
             action = AviaryMessage(role="assistant", content=reply["content"])
         observations, reward, *flags = await call.run(state.step, action)
         done = read_ends(state.step, reward, flags)
-        messages = for_wire(state.step, observations)
+        messages = step_for_wire(state.step, observations, done=done)
         check_roles(state.step, messages)
         messages = in_order_of([one["id"] for one in calls], messages)
         return {"messages": messages, "done": done, **as_score(state.step, "reward", reward)}

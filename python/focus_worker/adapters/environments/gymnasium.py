@@ -131,7 +131,7 @@ class Gymnasium(WithChosenTools):
         if done and isinstance(observation, list) and not observation:
             observation = None  # the model reads nothing after the end
         reward = self.running_score.reward_of(state, reward)
-        answer: StepAnswer = {"messages": observation_for_wire(state.step, observation), "done": done}
+        answer: StepAnswer = {"messages": observation_for_wire(state.step, observation, done=done), "done": done}
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
         scored = as_score(state.step, "reward", reward, info)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...boundary.defaults import lacks
 from ...boundary.flags import as_flag
-from ...boundary.messages import for_wire, prompt_of
+from ...boundary.messages import prompt_of, step_for_wire
 from ...boundary.results import as_score
 from ...runtime.calls import Call, Unsupported
 from .base import Environment
@@ -42,8 +42,8 @@ class SkyRL(Environment):
             raise Unsupported(
                 "the environment changes the reply of the model; focus trains on exactly what was sampled"
             )
-        messages = for_wire(state.step, answer["observations"])
         done = as_flag(state.step, "`done`", answer["done"])
+        messages = step_for_wire(state.step, answer["observations"], done=done)
         metrics = {**(answer.get("metadata") or {}), **(await call.run(state.get_metrics) if done else {})}
         reward = as_score(state.step, "reward", answer["reward"], metrics)
         return {"messages": messages, "done": done, **reward}

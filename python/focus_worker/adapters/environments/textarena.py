@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ...boundary.flags import as_flag
-from ...boundary.messages import Message, add_observation, for_wire, prompt_of
+from ...boundary.messages import Message, add_observation, prompt_of, step_for_wire
 from ...boundary.metrics import metrics_of
 from ...boundary.pictures import has_picture, is_picture
 from ...boundary.results import as_number
@@ -57,7 +57,8 @@ class TextArena(Environment):
     async def step(self, call: Call, state: Any, text: str, tool: StepCall | None) -> StepAnswer:
         done, _ = await call.run(state.step, text)
         if not as_flag(state.step, "its end flag", done):
-            return {"messages": for_wire(state.step, await call.run(self.events, state)), "done": False}
+            events = await call.run(self.events, state)
+            return {"messages": step_for_wire(state.step, events, done=False), "done": False}
         rewards, infos = await call.run(state.close)
         outcome = as_number(state.step, reward_of(rewards[0], infos[0]))
         return {"messages": [], "done": True, "outcome": outcome, **metrics_of(infos[0])}

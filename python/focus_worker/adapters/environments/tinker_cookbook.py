@@ -13,7 +13,7 @@ from ...boundary.defaults import lacks
 from ...boundary.flags import as_flag
 from ...boundary.forms import name_of, shown
 from ...boundary.hints import hints_of
-from ...boundary.messages import Message, check_roles, field_of, for_wire, prompt_of
+from ...boundary.messages import Message, check_roles, field_of, prompt_of, step_for_wire
 from ...boundary.results import as_score
 from ...boundary.signatures import Signature
 from ...boundary.tool_objects import cookbook_class, is_tool_object, schema_of
@@ -114,7 +114,7 @@ class MessageEnv(Environment):
                 f"next_messages of {type(state).__name__}.step must be the conversation so far, then the reply, and "
                 "then the new messages. To shorten or rewrite the conversation, use the job's `context`"
             )
-        messages = for_wire(state.step, added)
+        messages = step_for_wire(state.step, added, done=done)
         check_roles(state.step, messages)
         for call_id, one in zip(ids, (one for one in messages if one.get("role") == "tool")):
             one["tool_call_id"] = one.get("tool_call_id") or call_id
