@@ -3,6 +3,7 @@
 import contextlib
 import json
 import tempfile
+import types
 import unittest
 import warnings
 from typing import Any, ClassVar
@@ -172,6 +173,18 @@ class TaskToolsTest(unittest.TestCase):
             self.assertEqual([names(row) for row in rows], [["login"], []], name)
         with self.assertRaisesRegex(JobError, "Misspelt.tools lists pya"):
             played(Misspelt, ["Done."])
+
+    def test_a_message_env_gets_calls_if_a_parser_reads_them(self) -> None:
+        class Counter:
+            async def initial_observation(self) -> list[dict[str, str]]:
+                return [{"role": "user", "content": "Call pay."}]
+
+            async def step(self, message: dict[str, object]) -> object:
+                return types.SimpleNamespace(reward=len(message) - 2, episode_done=True, next_messages=[])
+
+        for parser, want in ({}, 1), ({"parser": "text"}, 0):
+            rows = played(Counter, [call("pay")], search={"size": 1}, **parser).rows()
+            self.assertEqual([row["reward"] for row in rows], [want])
 
     def test_an_inventory_chooses_no_tools(self) -> None:
         class Workshop:
