@@ -86,12 +86,14 @@ class Results(ObjectTest):
             ([pa.array([1, 2])], [[1, 2]]),
             (BOARD, BOARD.tolist()),
             (np.array([1 / 3]), [1 / 3]),
+            (np.array([1 / 3 + 1j]), [1 / 3 + 1j]),
             (pages(), "[array([0, 1])]"),
             (Page(BOARD), str(Page(BOARD.tolist()))),
         ]
         if importlib.util.find_spec("polars"):
             frame = importlib.import_module("polars").DataFrame(COLUMNS)
             cases += [(frame, TABLE), (frame.lazy(), TABLE), (frame["id"], COLUMNS["id"])]
+            cases.append((frame.clear().lazy(), {**TABLE, "rows": []}))  # its plan names each column
         if importlib.util.find_spec("torch"):
             cases.append((importlib.import_module("torch").tensor(BOARD), BOARD.tolist()))
         *texts, drawn = self.read([*(value for value, _ in cases), Drawn()])

@@ -20,7 +20,7 @@ from collections.abc import Set as AbstractSet
 from typing import Any
 
 from .forms import is_data, name_of, refusal
-from .tables import conversion_of, shows_all, unabridged
+from .tables import LAZY, conversion_of, has_no_rows, shows_all, unabridged
 from .values import SCALARS
 
 # Some reprs have further words after the address, as in <code object f at 0x7f…, file "a.py">.
@@ -73,6 +73,8 @@ class Reader:
         package = str(printer.__module__).partition(".")[0]
         if convert := conversion_of(value, package):
             data = convert(value)
+            if convert in LAZY:
+                return self.whole(data)
             whole, text = self.whole(data), show(value)
             return value if whole is data and not has_address(text, data) and shows_all(text, data) else whole
         if printer is object and printer_of(value, str) is not object:
@@ -119,6 +121,8 @@ class Reader:
 
     def contents(self, value: Any) -> object:
         """Returns the data of an object that prints none, or None if it is of no known kind."""
+        if has_no_rows(value):
+            return []
         if isinstance(value, Iterator):
             items = list(itertools.islice(value, self.items_left + 1))
             is_cut = len(items) > self.items_left

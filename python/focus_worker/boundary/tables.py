@@ -67,6 +67,14 @@ def of_polars(frame: Any) -> object:
     return table(frame.columns, frame.iter_rows())
 
 
+def of_lazy_polars(lazy: Any) -> object:
+    return of_polars(lazy.collect())
+
+
+def of_query(query: Iterable[object]) -> object:
+    return list(query)
+
+
 def of_arrow(arrow: Any) -> object:
     rows = (row for batch in arrow.to_batches(1024) for row in zip(*(one.to_pylist() for one in batch.columns)))
     return table(arrow.column_names, rows)
@@ -82,7 +90,7 @@ CONVERSIONS: dict[str, dict[str, Callable[[Any], object]]] = {
         "Index": cells,
     },
     "pandas.api.extensions": {"ExtensionArray": cells},
-    "polars": {"DataFrame": of_polars, "LazyFrame": lambda lazy: of_polars(lazy.collect()), "Series": list},
+    "polars": {"DataFrame": of_polars, "LazyFrame": of_lazy_polars, "Series": list},
     "pyarrow": {
         "Table": of_arrow,
         "RecordBatch": lambda batch: of_arrow(sys.modules["pyarrow"].table(batch)),
@@ -92,9 +100,11 @@ CONVERSIONS: dict[str, dict[str, Callable[[Any], object]]] = {
     "datasets": {"Dataset": lambda rows: table(rows.column_names, (row.values() for row in rows))},
     "sqlite3": {"Row": lambda row: record(row.keys(), row)},
     "sqlalchemy.engine": {"Row": tuple},
-    "sqlalchemy.orm": {"Query": list},
+    "sqlalchemy.orm": {"Query": of_query},
     "re": {"Match": lambda match: match[0]},
 }
+# The text of such a value is a plan or a statement, which has the words of its rows only by chance.
+LAZY = (of_lazy_polars, of_query)
 
 
 def conversion_of(value: object, printed_by: str) -> Callable[[Any], object] | None:
@@ -116,6 +126,13 @@ def of_mapped(row: Any) -> object:
     """Returns the columns of an object of SQLAlchemy's ORM."""
     columns = sys.modules["sqlalchemy"].inspect(row).mapper.column_attrs
     return {column.key: getattr(row, column.key) for column in columns}
+
+
+def has_no_rows(cursor: Any) -> bool:
+    """Says whether a value is the result of a statement such as UPDATE. Most drivers raise an error if it is read."""
+    return hasattr(type(cursor), "fetchall") and (
+        getattr(cursor, "returns_rows", True) is False or getattr(cursor, "description", ()) is None
+    )
 
 
 def shows_all(text: str, data: object) -> bool:
@@ -146,6 +163,8 @@ def leaves(data: object) -> Iterator[object]:
     if isinstance(data, (dict, list, tuple)):
         for item in data.values() if isinstance(data, dict) else data:
             yield from leaves(item)
+    elif isinstance(data, complex):
+        yield from (data.real, data.imag)
     else:
         yield data
 

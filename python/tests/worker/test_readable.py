@@ -10,9 +10,11 @@ import itertools
 import pathlib
 import re
 import sqlite3
+import sys
 import types
 import unittest
 import uuid
+from unittest import mock
 
 from focus_worker.boundary.messages import result_content
 from focus_worker.boundary.readable import CUT, MAX_ITEMS, Reader, error_text
@@ -104,6 +106,33 @@ class Readable(unittest.TestCase):
             ([Spoken()], "[1, 2, ..., 9]"),
         ):
             self.assertEqual(read(value), (str(want), ""))
+
+    def test_a_statement_without_rows_is_no_error(self):
+        class Result:
+            def fetchall(self):
+                raise RuntimeError("This result object does not return rows.")
+
+            __next__ = __iter__ = fetchall
+
+        for mark in {"returns_rows": False}, {"description": None}:  # of SQLAlchemy, and of PEP 249
+            self.assertEqual(read(type("Cursor", (Result,), mark)()), ("[]", ""))
+
+    def test_a_query_gives_its_rows_and_not_its_statement(self):
+        class Query:
+            __module__ = "sqlalchemy.orm.query"
+
+            def __init__(self, rows):
+                self.rows = rows
+
+            def __iter__(self):
+                return iter(self.rows)
+
+            def __str__(self):
+                return "SELECT id FROM orders LIMIT 1"
+
+        with mock.patch.dict(sys.modules, {"sqlalchemy.orm": types.SimpleNamespace(Query=Query)}):
+            for rows in [], [(1,)], [(datetime.date(2020, 1, 2),)]:
+                self.assertEqual(read(Query(rows)), (str(rows), ""))
 
     def test_an_endless_iterator_is_cut_visibly(self):
         self.assertEqual(read(0 for _ in itertools.count())[0], f"[{'0, ' * MAX_ITEMS}{CUT}]")

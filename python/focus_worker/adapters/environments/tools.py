@@ -126,7 +126,7 @@ class WithTools(Environment):
         # A generator or a cursor runs code of the user, which needs its time limit and its thread.
         is_plain = is_data(result) or has_picture(result)
         answer = tool_result(name, result, reader) if is_plain else await call.run(tool_result, name, result, reader)
-        reader.report(f"{self.kind.__name__}.{name}")
+        reader.report(name if name in self.functions else f"{self.kind.__name__}.{name}")
         return answer
 
     def run_tool(self, call: Call, state: Any, name: str, arguments: dict[str, object]) -> Any:
