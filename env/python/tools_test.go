@@ -79,7 +79,8 @@ func BenchmarkToolsByTask(b *testing.B) {
 		runtime.ReadMemStats(&m)
 		return float64(m.HeapAlloc)
 	}
-	before, tasks, schemas := heap(), 0, 0
+	before := heap()
+	tasks, schemas := 0, 0
 	for ; b.Loop(); tasks++ {
 		start, err := w.Reset(b.Context(), deskTask(tasks))
 		require.NoError(b, err)

@@ -183,6 +183,9 @@ func TestNumber(t *testing.T) {
 		{"There are $3$ million.", 3000000, true, "$3$ million"},
 		{"#### 2,500,000", "2.5 million", true, "2,500,000"},
 		{"#### 2.5", "2.5 million", false, "2.5"},
+		{"It has 3 million 200 thousand people.", 3200000, true, "3200000"},
+		{"It has 3 million 200 thousand people.", 200000, false, "3200000"},
+		{"It has 3 million 4 million", 4000000, true, "4 million"},
 		{"#### 3 millionaires", 3, true, "3"},
 		// Algebra is no number, but a unit is no algebra.
 		{"\\boxed{x - y = 6}", 6, false, "none"},

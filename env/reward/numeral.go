@@ -33,6 +33,8 @@ var (
 	fraction  = lazyregexp.New(`\\[dtc]?frac\s*(?:\{([^{}]*)\}|(\d))\s*(?:\{([^{}]*)\}|(\d))`)
 	// exponent matches the second and later digits of a raised number.
 	exponent = lazyregexp.New(`(\^-?\d*)\^(\d)`)
+	// inParts matches a number with several words, such as 3 million 200 thousand.
+	inParts = lazyregexp.New(`\d[\d.,]* (?:trillion|billion|million)(?: \d{1,3} (?:billion|million|thousand)\b)+`)
 )
 
 // plain writes a text without LaTeX: 1\frac{1}{2} becomes 1 1/2.
@@ -44,7 +46,26 @@ func plain(text string) string {
 	for exponent.MatchString(text) {
 		text = exponent.ReplaceAllString(text, "$1$2")
 	}
+	if strings.Contains(text, "illion ") {
+		text = inParts.ReplaceAllStringFunc(text, sumOfParts)
+	}
 	return text
+}
+
+// sumOfParts writes a match of inParts in digits. It leaves a list as it is, such as 3 million 4 million.
+func sumOfParts(text string) string {
+	words := strings.Fields(text)
+	var sum, previous int64
+	for i := 0; i < len(words); i += 2 {
+		count, err := strconv.ParseInt(words[i], 10, 16)
+		scale := scaleWords[words[i+1]]
+		if err != nil || i > 0 && scale >= previous {
+			return text
+		}
+		sum += count * scale
+		previous = scale
+	}
+	return strconv.FormatInt(sum, 10)
 }
 
 const decimal = `(\d+(?:,\d+)*(?:\.\d+)?|\.\d+)`

@@ -24,7 +24,7 @@ func writeUsage(w io.Writer, flags *flag.FlagSet) error {
 	var text strings.Builder
 	text.WriteString(description)
 	for _, f := range Faults() {
-		text.WriteString(fmt.Sprintf("  %-18s %s\n", f, f.Sentence()))
+		fmt.Fprintf(&text, "  %-18s %s\n", f, f.Sentence())
 	}
 	text.WriteString("\nUsage:\n  focus fake-server [flags]\n\nFlags:\n")
 	flags.VisitAll(func(f *flag.Flag) {
@@ -36,7 +36,7 @@ func writeUsage(w io.Writer, flags *flag.FlagSet) error {
 		if !slices.Contains([]string{"", "0", "0s", "false"}, f.DefValue) {
 			usage += " (default " + value + ")"
 		}
-		text.WriteString(fmt.Sprintf("      --%s %s\t%s\n", f.Name, kind, usage))
+		fmt.Fprintf(&text, "      --%s %s\t%s\n", f.Name, kind, usage)
 	})
 	if _, err := io.WriteString(table, text.String()+"  -h, --help\thelp for fake-server\n"); err != nil {
 		return err

@@ -57,12 +57,12 @@ func (p parsed) write(w io.Writer, text string) error {
 	var attempts []string
 	for _, a := range p.Attempts {
 		var line strings.Builder
-		line.WriteString(fmt.Sprintf("bytes %d to %d: %s", a.Start, a.End, a.Status))
+		fmt.Fprintf(&line, "bytes %d to %d: %s", a.Start, a.End, a.Status)
 		if a.Name != "" {
 			line.WriteString(", " + a.Name)
 		}
 		if a.Reason != "" {
-			line.WriteString(fmt.Sprintf(", %s: %q", a.Reason, text[a.Start:min(a.End, len(text))]))
+			fmt.Fprintf(&line, ", %s: %q", a.Reason, text[a.Start:min(a.End, len(text))])
 		}
 		for _, l := range a.Accepted {
 			line.WriteString(", accepted by " + string(l))

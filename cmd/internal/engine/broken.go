@@ -75,7 +75,7 @@ func quotedReply(reply rollout.Message) string {
 	var text strings.Builder
 	text.WriteString(reply.Content)
 	for _, call := range reply.ToolCalls {
-		text.WriteString(fmt.Sprintf("%s(%s)", call.Name, call.Arguments))
+		fmt.Fprintf(&text, "%s(%s)", call.Name, call.Arguments)
 	}
 	return quotedEnds(text.String())
 }

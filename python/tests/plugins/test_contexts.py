@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 from typing import Any
+from unittest import mock
 
 from focus_rollouts import Row, Run, info, trainable, trainers
 from focus_rollouts.job import _assignments
@@ -107,4 +108,6 @@ class ContextsTest(PluginTest):
         end = mask["offsets"][whole_notes["turns"][-1]["at"]]
         mask["offsets"] = [min(offset, end) for offset in mask["offsets"]]  # as for greedy notes
         self.assertRaisesRegex(ValueError, "only a part of a sequence", trainers.slime, row)
-        self.assertRaisesRegex(ValueError, "only a part of a sequence", trainers.skyrl, [row])
+        # SkyRL's own packages are only in the environment of its plug-in's tests.
+        with mock.patch.dict("sys.modules", {"skyrl.train.generators.base": mock.Mock()}):
+            self.assertRaisesRegex(ValueError, "only a part of a sequence", trainers.skyrl, [row])

@@ -283,7 +283,11 @@ func (p screenplay) compareManagers(t *testing.T, want *performance, history ren
 		{name: "summarize", context: "{" + summarize + "}", rewrites: true, notes: true},
 		{name: "prefix_summary", context: "{" + prefix + "}", rewrites: true, notes: true},
 		{name: "prefix_summary in place", context: "{in_place: true, " + prefix + "}", rewrites: true, notes: true, inPlace: true},
-		{name: "workspace and summarize in place", context: "[workspace, {in_place: true, " + summarize + "}]", rewrites: true, notes: true, inPlace: true},
+		{
+			name: "workspace and summarize in place", rewrites: true, notes: true, inPlace: true,
+			// The tools of the workspace take about 700 tokens of each prompt.
+			context: "[workspace, {kind: summarize, in_place: true, max_prompt_tokens: 1500, max_reply_tokens: 77}]",
+		},
 		{name: "censor in a list", context: "[" + segments + ", censor, " + recent + "]", rewrites: true},
 		{
 			name: "segments, masks and notes", rewrites: true, notes: true, inPlace: true,

@@ -111,7 +111,6 @@ DAMAGES = [
     ("reasoning in messages", column("messages", lambda text: text.replace("reasoning_content", "other"))),
     ("valid", lambda rows, job: job.keys["credit"].update(drop_zero_spread=True)),
     ("max_steps", limit(max_steps=3)),
-    ("length of a cut reply", limit(max_tokens=121)),
     ("max_rollout_tokens", limit(max_rollout_tokens=60)),
     ("max_response_tokens", limit(max_response_tokens=20)),
     ("response", returned("response", lambda text: "")),
@@ -207,6 +206,7 @@ TOOL_DAMAGES = [
 ]
 GUIDED_DAMAGES = [("first words", shown("so far"))]
 STEP_DAMAGES = [
+    ("length of a cut reply", limit(max_tokens=121)),
     ("seeds", lambda rows, job: job.features.update(seeds="no")),
     ("max_steps", manager("keep_recent", no_step=False)),
     ("steps are left", limit(max_steps=5)),

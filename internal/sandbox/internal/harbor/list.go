@@ -24,7 +24,7 @@ func (s *Sandbox) list(ctx context.Context, l initproc.Listing) ([]initproc.Entr
 		if pattern.Program {
 			function = "find_programs"
 		}
-		script.WriteString(fmt.Sprintf("%s %d %s\n", function, i, bashPattern(pattern.Glob)))
+		fmt.Fprintf(&script, "%s %d %s\n", function, i, bashPattern(pattern.Glob))
 	}
 	out, err := s.asRoot(ctx, script.String()+"find_below 0"+quoteAll(l.Paths)+"\ndescribe_found")
 	if err != nil {

@@ -56,7 +56,7 @@ func compareSteps(run bubble, c stepsConfig, out io.Writer) error {
 	table.WriteString("| staleness | seconds of a step | steps, relative | tokens of a trained rollout | relative |\n|---|---|---|---|---|\n")
 	for staleness, m := range results {
 		gain := results[0].step.Seconds() / m.step.Seconds()
-		table.WriteString(fmt.Sprintf("| %d | %.0f | %.2f | %.0f | %+.1f %% |\n", staleness, m.step.Seconds(), gain, m.length, 100*(m.length/results[0].length-1)))
+		fmt.Fprintf(&table, "| %d | %.0f | %.2f | %.0f | %+.1f %% |\n", staleness, m.step.Seconds(), gain, m.length, 100*(m.length/results[0].length-1))
 	}
 	_, err := io.WriteString(out, table.String())
 	return err
