@@ -354,7 +354,7 @@ class VerlPluginTest(VerlTrainerTest):
         overlong = "credit={kind: tree-grpo, overlong: mask}"  # cut rollouts get blank rows
         fields = self.step(
             self.trainer(
-                *r3, set=[TREE, *IN_PLACE, overlong], server=self.enterContext(routed.server("--reply=chain:3"))
+                *r3, set=[TREE, *IN_PLACE, overlong], server=self.enterContext(routed.server("--reply=chain:9"))
             )
         )
         ids, masks, experts = (
