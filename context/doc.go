@@ -108,7 +108,7 @@
 //  15. Each built-in manager is declared once, in builtin.go: what its literal becomes, and whether it only appends
 //     between two compactions. A type that embeds one does not inherit this declaration.
 //  16. No built-in manager removes the open request, which is the user's latest messages; see request.go. Only in an
-//     environment without tools can notes replace a long one.
+//     environment without tools can notes replace one that leaves no room. `replace_request` turns the rule off.
 //
 // The package does not choose where search branches, and it does not play rollouts.
 // Packages search and agent do that.

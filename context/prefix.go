@@ -188,7 +188,7 @@ func (m *PrefixSummary) withSummary(c Compaction, firstKept int, text string, tu
 	marker := rollout.User(m.wrapped(text))
 	marker.Summary = true
 	return Result{
-		Messages: slices.Concat(c.Seed, c.withRequest([]rollout.Message{marker}, firstKept, m.MaxNotesTokens(c.Agent)), c.Messages[firstKept:]),
+		Messages: slices.Concat(c.Seed, c.withRequest([]rollout.Message{marker}, firstKept), c.Messages[firstKept:]),
 		State:    c.State, Turns: turns, Effect: effectSummarised,
 		Replaced: rollout.Span{Start: c.SeedLen(), End: firstKept},
 	}

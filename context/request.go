@@ -83,27 +83,16 @@ func (c *Compaction) requestWithin(start, end int) (request []rollout.Message) {
 	return request
 }
 
-// shortObservation is the length in tokens up to which an observation stays, however short the notes must be.
-const shortObservation = 512
-
 // withRequest returns what takes the place of the messages before a position: notes, and then the open request.
-// maxNotes is the token limit of the notes.
 //
 // A request that leaves no room ends the rollout, because the model must not go on without it. But in an environment
 // without tools, the message can also be a document or the output of a program, which notes exist to shorten. So there
-// they replace one that is longer than they may be, or that leaves no room.
-func (c *Compaction) withRequest(notes []rollout.Message, end, maxNotes int) []rollout.Message {
+// they replace one that leaves no room.
+func (c *Compaction) withRequest(notes []rollout.Message, end int) []rollout.Message {
 	request := c.requestBefore(end)
 	both := slices.Concat(notes, request)
-	if len(request) == 0 || c.hasTaskTools() {
+	if len(request) == 0 || c.hasTaskTools() || c.leavesRoom(both, end, 0) {
 		return both
 	}
-	tokens, tokensOf := 0, messageTokens(c.Agent)
-	for _, m := range request {
-		tokens += tokensOf(m)
-	}
-	if tokens > max(maxNotes, shortObservation) || !c.leavesRoom(both, end, 0) {
-		return notes
-	}
-	return both
+	return notes
 }

@@ -184,10 +184,10 @@ func TestNotesReplaceAnObservationOfAGameThatDoesNotFit(t *testing.T) {
 
 func TestWhichObservationsOfAGameStayAfterNotes(t *testing.T) {
 	for _, c := range []struct {
-		tokens, maxNotes int
-		stays            bool
-	}{{512, 100, true}, {513, 100, false}, {900, 900, true}, {901, 900, false}} {
-		h := playByHand(t, envConfig{Words: true, Talk: true}, summarize(t, contexts.SummarizeConfig{MaxReplyTokens: c.maxNotes}))
+		tokens         int
+		replace, stays bool
+	}{{10, false, true}, {3000, false, true}, {10, true, false}, {3000, true, false}} {
+		h := playByHand(t, envConfig{Words: true, Talk: true}, summarize(t, contexts.SummarizeConfig{MaxReplyTokens: 100, ReplaceRequest: c.replace}))
 		observation := rollout.User(strings.Repeat("x", c.tokens))
 		h.state = h.state.WithMessages(rollout.Assistant("Move."), observation)
 		h.compact("", "notes")

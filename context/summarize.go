@@ -37,6 +37,9 @@ type SummarizeConfig struct {
 	// KeepTurns is how many of the last replies stay after the notes, with their observations, as far as they fit.
 	// Default 0. With `guided`, it is at least 1.
 	KeepTurns int `yaml:"keep_turns"`
+	// ReplaceRequest lets the notes also replace the user's latest messages, unless they are in the turns that stay. Set
+	// it if these messages are documents or the output of a program. Default false: they stay word for word.
+	ReplaceRequest bool `yaml:"replace_request"`
 	// MaxFolds is the most summaries of one rollout. After them, the conversation grows until the context is full,
 	// and a spent `state_counter` is not reset.
 	// Default 0: no limit.
@@ -210,10 +213,12 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	memory := m.memory(notes)
 	firstKept = f.firstKept
 	// The request had gaps, so the model may never have seen the newest results.
-	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(c.withRequest(memory, unread, f.maxTokens), unread, 0) {
+	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(c.withRequest(memory, unread), unread, 0) {
 		firstKept = unread
 	}
-	memory = c.withRequest(memory, firstKept, f.maxTokens)
+	if !m.cfg.ReplaceRequest {
+		memory = c.withRequest(memory, firstKept)
+	}
 	if m.cfg.Guided {
 		memory = m.guidedMemory(&c, notes, memory, firstKept)
 	}

@@ -42,6 +42,7 @@ def play(args: argparse.Namespace, url: str, way: str) -> tuple[int, int]:
             "kind": "summarize",
             "in_place": way == "in place",
             "max_reply_tokens": args.notes,
+            "replace_request": True,  # the observations stand for the output of a program
             "trigger": {"kind": "turns", "every": 9},
         }
     before = computed(url)

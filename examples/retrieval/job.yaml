@@ -7,6 +7,7 @@ context:
   kind: summarize
   instruction: Write down the facts that help to answer the question, and what is still to be found.
   trigger: {kind: prompt_tokens, max: 1000}
+  replace_request: true # the latest passages go into the notes too
   no_step: true # notes use none of the 6 turns
 agent: {max_steps: 6, stop: ["</search>", "</answer>"]}
 search: {kind: group, size: 8}

@@ -87,7 +87,7 @@ class Summarize(BuiltIn):
     `max_prompt_tokens`, `max_reply_tokens`, `summary_target_tokens`, `require_complete_reply`, `structured_summary`,
     `sampling`, `instruction`, `fold_workspace`, `transcript_template`, `memory_role`, `render_counters`,
     `resume_instruction`, `include_folded_guidance`, `penalty_cap`, `in_place`, `keep_turns`, `max_folds`, `no_step`,
-    `guided`.
+    `guided`, `replace_request`.
 
     sampling_params: Another name of `sampling`.
     state_renderer: Only Go can set it. Use `render_counters`.
@@ -117,6 +117,7 @@ class Summarize(BuiltIn):
         in_place: bool | None = None,
         guided: bool | None = None,
         keep_turns: int | None = None,
+        replace_request: bool | None = None,
         max_folds: int | None = None,
         no_step: bool | None = None,
         sampling_params: Mapping[str, Any] | None = None,
@@ -148,6 +149,7 @@ class Summarize(BuiltIn):
         self.in_place = in_place
         self.guided = guided
         self.keep_turns = keep_turns
+        self.replace_request = replace_request
         self.max_folds = max_folds
         self.no_step = no_step
 

@@ -286,6 +286,9 @@ class ContextSummarize(TypedDict, total=False):
     render_counters: Sequence[_forms.Text]
     """Names counters of the environment that are shown beside the notes, such as the tool calls that are left.
     Default: none."""
+    replace_request: bool
+    """Lets the notes also replace the user's latest messages, unless they are in the turns that stay. Set it if
+    these messages are documents or the output of a program. Default false: they stay word for word."""
     require_complete_reply: bool
     """Refuses notes that were cut at `max_reply_tokens`. Default false."""
     resume_instruction: _forms.Text
