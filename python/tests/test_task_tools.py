@@ -201,3 +201,10 @@ class TaskToolsTest(unittest.TestCase):
 
         rows = played(Workshop, [call("take"), "Done."], search={"size": 1}).rows()
         self.assertEqual([(names(row), row["reward"]) for row in rows], [(["take"], 2)])
+
+        class Bare(Workshop):
+            def reset(self) -> None:
+                self.tools = []
+
+        with self.assertRaisesRegex(JobError, r"Bare.tools is empty.*rename it"):
+            played(Bare, [call("take"), "Done."])

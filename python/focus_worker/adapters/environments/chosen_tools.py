@@ -56,7 +56,7 @@ class WithChosenTools(WithTools):
         elif of_row := call.frame.get("tools"):  # the frame of a step has none
             described = cast("list[ToolSchema]", of_row)
         names = None if before.has_inventory else await names_now(call, state)
-        if names is not None and not self.are_methods(names, before):
+        if names is not None and not self.are_methods(call, names, before):
             # A player who drops the last thing of an inventory must not lose the methods with it.
             if names and not self.has_operation:
                 return before._replace(has_inventory=True)
@@ -66,7 +66,7 @@ class WithChosenTools(WithTools):
         methods = self.usual_methods if names is None else self.chosen_methods(call, names)
         return self.offer_with(methods, described)._replace(names=names)
 
-    def are_methods(self, names: list[str], before: Offer) -> bool:
+    def are_methods(self, call: Call, names: list[str], before: Offer) -> bool:
         """Says whether the attribute `tools` chooses methods. In a game it can be an inventory, such as ["hammer"]."""
         # Once it has done so, it always does. Otherwise a wrong name from the model would bring all tools back.
         if before.names is not None or any(name in self.choices or name in self.functions for name in names):
@@ -75,10 +75,15 @@ class WithChosenTools(WithTools):
             return False
         attribute = f"{self.kind.__name__}.tools"
         if not names:
-            self.guesses.add(
+            unclear = (
                 f"{attribute} is empty, so the model can call no method. If that is meant, list the usual tools in the "
                 f"class too, as in tools = [...]. {ADVICE}"
             )
+            # After reset, it can be an empty inventory, and then every rollout would lose. In a step, the model may have
+            # caused it, and it must not be able to stop the job.
+            if call.frame["op"] != "step":
+                raise JobError(unclear)
+            self.guesses.add(unclear)
         elif difflib.get_close_matches(names[0], self.choices, cutoff=0.75):
             self.guesses.add(f"{attribute} names no method, so the model gets all tools. Check its spelling. {ADVICE}")
         return not names
