@@ -97,7 +97,7 @@ class NamesTest(unittest.TestCase):
             usage = focus(*command[1:], "--help").stdout
             self.assertIn(f"Usage:\n  {' '.join(command)} ", usage)
             for flag in re.findall(r"`(--\w+)`", meaning):
-                self.assertIn(f" {flag} ", usage.partition("Flags:")[2])
+                self.assertRegex(usage.partition("Flags:")[2], rf" {flag}( |\[=)")
 
     def test_each_name_is_in_its_module(self) -> None:
         names = table("Python names")

@@ -57,7 +57,7 @@ class PromptTokensTest(unittest.TestCase):
             credited[:] = rollouts
             return [1 / rollout.turns[0].prompt_tokens for rollout in rollouts]  # the start check has a length too
 
-        context = [Segments(tokens=8), Summarize(trigger=Turns(2), instruction="Write notes.")]
+        context = [Segments(tokens=8), Summarize(trigger=Turns(2), instruction="Write notes.", replace_request=True)]
         with Job(self.job, context=context, reward=longest, credit=credit, out="run") as job:
             [in_batch] = job.play([TASK]).episodes()
         [stored] = Run("run").episodes()
