@@ -6,7 +6,7 @@ import sighted
 from focus_rollouts import trainers
 from shown import file_of
 from sighted import IMAGES, QUESTION
-from test_skyrl_plugin import SkyRLTrainerTest, validate_generator_output
+from test_skyrl_plugin import SCALED, SkyRLTrainerTest, validate_generator_output
 
 
 def prompt(uid, images, source="any"):
@@ -41,12 +41,13 @@ class SkyRLPicturesTest(sighted.SightedTest, SkyRLTrainerTest):
         return self.trainer(
             f"trainer.policy.model.path={sighted.model()}",
             "generator.vision_language_generator=true",
+            "generator.sampling_params.temperature=1.0",  # the server gives raw logprobs, and the default loss reads them
             *overrides,
             server=self.url,
         )
 
     def test_each_row_has_its_tensors(self):
-        data = self.step(self.seeing())
+        data = self.step(self.seeing(SCALED))  # the converters below hand over only rewards
         rows = []
         for i, (whole, response) in enumerate(zip(data["attention_mask"].bool(), data["response_mask"].bool())):
             ids, tensors = (
