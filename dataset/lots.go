@@ -7,7 +7,7 @@ type LotInfo struct {
 	// Node is the first node after the lot, and Chance the probability that the path went on.
 	Node   int32   `json:"node"`
 	Chance float64 `json:"chance"`
-	// Earned is the reward of the turns before the lot.
+	// Earned is the reward of the turns before the lot, also of given ones.
 	Earned float64 `json:"earned,omitempty"`
 	// Weight multiplies the rollout's success and later rewards in a mean. It is 1/Chance, or less if the path has
 	// forked after the lot.

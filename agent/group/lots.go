@@ -41,7 +41,9 @@ func rolloutsBelow(t *search.Tree, numbers credit.Tree) map[search.NodeID]int {
 // lotsOf returns the lots that a rollout has survived, and what it adds to a mean reward. That is nil if it has met no
 // lot.
 func (c Converter) lotsOf(t *search.Tree, end *search.Node, below map[search.NodeID]int) (lots []dataset.LotInfo, estimated *float64) {
-	var earned, sum float64
+	// A stopped path keeps the reward of the given turns, so a survivor must not count that for it again.
+	earned := c.shares().Given(end.State)
+	sum := 0.0
 	weight := 1.0
 	for _, id := range t.Branch(end.ID) {
 		if n := t.Node(id); n.Chance() != 0 && !n.Expansion.Stopped {

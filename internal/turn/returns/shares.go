@@ -18,6 +18,14 @@ func (d Shares) Step(t *rollout.Turn) float64 {
 	return stepReward(t.Transition)
 }
 
+// Given returns the reward of the given turns, which is a part of [Shares.End].
+func (d Shares) Given(s rollout.State) float64 {
+	if d.Judged {
+		return 0
+	}
+	return orZero(s.GivenReward())
+}
+
 // End returns the rest of the reward. A missing reward counts as 0.
 func (d Shares) End(s rollout.State) float64 {
 	scores := s.Scores()

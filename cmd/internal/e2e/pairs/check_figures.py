@@ -24,7 +24,7 @@ def role(rollout: Rollout) -> str:
 def value(job: Job, rollouts: list[Rollout], depth: int) -> float:
     """Returns the value of the node that these rollouts share at a depth."""
     if len(rollouts) == 1:
-        return check_lots.estimated(job, rollouts[0], rollouts[0].reward or 0)
+        return check_lots.expected(job, rollouts[0])
     children = grouped(rollouts, lambda r: r.last["branch"][depth + 1])
     return fmean(value(job, below, depth + 1) for below in children.values())
 
@@ -47,10 +47,14 @@ def check(found: Findings, run: Run, stored: focus_rollouts.Run) -> None:
     found.equal("left_out", summary["left_out"], Counter(role(r) for r in run.rollouts if role(r) != "counted"))
     found.equal("hinted_successes", summary["hinted_successes"], sum(r.solved for r in run.rollouts if r.hinted))
 
-    largest = max(run.trees, key=len)
-    if counted := [r for r in largest if role(r) == "counted"]:
-        root = stored.tree(largest[0].last["tree_id"])["nodes"][0]
-        found.equal("value of the root", root.get("expected_reward"), value(run.job, counted, 0))
+    # Each tree costs a process. The id breaks a tie, because the order of the trees depends on time.
+    largest = max(run.trees, key=lambda tree: (len(tree), tree[0].last["tree_id"]))
+    for tree in run.trees if run.job.features["search"] == "roulette" else [largest]:
+        if counted := [r for r in tree if role(r) == "counted"]:
+            root = stored.tree(tree[0].last["tree_id"])["nodes"][0]
+            found.equal("value of the root", root.get("expected_reward"), value(run.job, counted, 0))
+            is_stopped_late = any(r.stopped and r.given and r.reward for r in counted)
+            found.met["stopped rollouts with given rewards"] += is_stopped_late
 
     for tree in run.trees:
         returned = [r.last["branch"] for r in tree if r.last["info"].get("volatile", {}).get("returned")]

@@ -43,6 +43,14 @@ def estimated(job: Job, rollout: Rollout, reward: float) -> float:
     return sum(part * factor(job, rollout, node) for part, node in parts)
 
 
+def expected(job: Job, rollout: Rollout) -> float:
+    """Returns what a rollout adds to the value of a node. The reward of given turns is certain, so no lot divides it."""
+    if job.features["search"] != "roulette":
+        return rollout.reward or 0
+    given = sum(of_reply(job, rollout, reply) for reply in rollout.replies if not reply.turns)
+    return given + estimated(job, rollout, (rollout.reward or 0) - given)
+
+
 def successes(job: Job, rollout: Rollout) -> float:
     """Returns what a rollout adds to a success rate."""
     return factor(job, rollout, rollout.path[-1]) if rollout.solved and not rollout.stopped else 0.0

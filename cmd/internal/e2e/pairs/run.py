@@ -185,9 +185,11 @@ def main() -> int:
         ):
             met += found.met
             if found.wrong:
-                wrong.append(f".ci/run pairs {seed} {words(features) or 'mode=run'}{' --repeat' * args.repeat}")
+                command = f".ci/run pairs {seed} {words(features) or 'mode=run'}{' --repeat' * args.repeat}"
+                check, why = next(iter(found.wrong.items()))
+                wrong.append(f"{command}\n    {check}: {str(why)[:200]}")
                 print(
-                    "wrong: " + wrong[-1],
+                    "wrong: " + command,
                     *(f"    {check}: {why}" for check, why in found.wrong.items()),
                     sep="\n",
                     flush=True,
@@ -197,6 +199,7 @@ def main() -> int:
     unmet = [event for event in expected if not met[event]]
     if unmet:
         print("no job had:", ", ".join(unmet))
+    # CI repeats only the end of this output, so the first finding stands there again.
     print(f"{len(wrong)} of {len(jobs)} jobs are wrong", *wrong[:1], sep="; the first: ")
     return 1 if wrong or unmet else 0
 

@@ -298,7 +298,7 @@ class Trial(ExitStack):
         if not any(turn.fold for turn in run.turns):
             return
         episodes = list(focus_rollouts.Run("run").episodes())
-        episode = max(episodes, key=lambda e: len(e.notes))
+        episode = max(episodes, key=lambda e: (len(e.notes), str(e.rollout_id)))
         listed = json.loads(self.focus("inspect", "run", str(episode.rollout_id), "--notes", "--json"))
         self.found.equal("notes of inspect", [n["text"] for n in listed if not n["rejected"]], episode.notes)
 
