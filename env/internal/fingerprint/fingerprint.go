@@ -74,8 +74,8 @@ func (w *walk) hash(v reflect.Value) (sum uint64) {
 		if hasLock(v.Type()) || v.Type() == reflect.TypeFor[time.Location]() {
 			return 0
 		}
-		for _, field := range v.Fields() {
-			sum = mix(sum, w.hash(field))
+		for i := range v.NumField() {
+			sum = mix(sum, w.hash(v.Field(i)))
 		}
 		return sum
 	case reflect.String:
@@ -113,8 +113,8 @@ func surface(v reflect.Value) (sum uint64) {
 	if !v.IsValid() {
 		return 0
 	}
-	for _, field := range v.Fields() {
-		switch field := field; field.Kind() {
+	for i := range v.NumField() {
+		switch field := v.Field(i); field.Kind() {
 		case reflect.Map, reflect.Slice, reflect.String:
 			sum = mix(sum, uint64(field.Len()))
 		default:

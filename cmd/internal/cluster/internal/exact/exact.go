@@ -160,8 +160,8 @@ func (w *walk) value(v reflect.Value) {
 	case v.Type() == reflect.TypeFor[rollout.PictureFile]():
 		// The receiver finds the bytes by the hash of the picture.
 	case k == reflect.Struct:
-		for _, f := range v.Fields() {
-			if f := f; f.CanInterface() {
+		for i := range v.NumField() {
+			if f := v.Field(i); f.CanInterface() {
 				w.value(f)
 			}
 		}
