@@ -208,3 +208,10 @@ class TaskToolsTest(unittest.TestCase):
 
         with self.assertRaisesRegex(JobError, r"Bare.tools is empty.*rename it"):
             played(Bare, [call("take"), "Done."])
+
+        class Misspelt(Workshop):
+            def reset(self) -> None:
+                self.tools = ["hammer", "tak"]
+
+        with self.assertRaisesRegex(JobError, r"Misspelt.tools lists tak, which is no method. Did you mean take\?"):
+            played(Misspelt, [call("take"), "Done."])

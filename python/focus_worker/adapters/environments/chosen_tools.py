@@ -73,20 +73,26 @@ class WithChosenTools(WithTools):
             return True
         if self.has_operation or not self.usual_methods:
             return False
+        if doubt := self.doubt_about(names):
+            # After reset, a wrong guess would give every rollout the wrong tools. In a step, the model may have caused
+            # the doubt, and it must not be able to stop the job.
+            if call.frame["op"] != "step":
+                raise JobError(doubt)
+            self.guesses.add(doubt)
+        return not names
+
+    def doubt_about(self, names: list[str]) -> str | None:
+        """Says why a list without the name of a method may be an inventory as well as a choice of tools."""
         attribute = f"{self.kind.__name__}.tools"
         if not names:
-            unclear = (
+            return (
                 f"{attribute} is empty, so the model can call no method. If that is meant, list the usual tools in the "
                 f"class too, as in tools = [...]. {ADVICE}"
             )
-            # After reset, it can be an empty inventory, and then every rollout would lose. In a step, the model may have
-            # caused it, and it must not be able to stop the job.
-            if call.frame["op"] != "step":
-                raise JobError(unclear)
-            self.guesses.add(unclear)
-        elif difflib.get_close_matches(names[0], self.choices, cutoff=0.75):
-            self.guesses.add(f"{attribute} names no method, so the model gets all tools. Check its spelling. {ADVICE}")
-        return not names
+        for name in names:
+            for method in difflib.get_close_matches(name, self.choices, n=1, cutoff=0.75):
+                return f"{attribute} lists {name}, which is no method. Did you mean {method}? {ADVICE}"
+        return None
 
     def chosen_methods(self, call: Call, names: list[str]) -> list[str]:
         """Returns the methods that the attribute `tools` of an object names."""
