@@ -12,7 +12,7 @@ import (
 )
 
 // routerVersion is the release of vllm-router whose flags are used here.
-const routerVersion = "0.1.17"
+const routerVersion = "0.2.0"
 
 // hasRouter is a script that exits with 0 if vllm-router has the version in its argument.
 const hasRouter = "import sys, importlib.metadata as m; sys.exit(m.version('vllm-router') != sys.argv[1])"
