@@ -12,11 +12,17 @@ from loops import JOB_SEED, MAX_TURNS, Case
 from mock_server import FIRST_LIMIT, shared_server
 
 
+def env_of(case: Case) -> dict[str, object]:
+    """An exception stops a job, so an environment that raises one in its own loop needs `on_error`."""
+    raises = any(played.raised for played in case.episodes)
+    return {"kind": "python", **case.env} | ({"on_error": "skip"} if raises else {})
+
+
 def job_of(cases: list[Case]) -> dict[str, object]:
     sources = [
         {
             "name": source_of(case),
-            "env": {"kind": "python", **case.env},
+            "env": env_of(case),
             "tasks": case.tasks,
             "agent": {"max_tokens": limit},
         }

@@ -10,6 +10,7 @@ import subprocess
 
 import hydra
 import numpy
+import yaml
 from contract import key, key_of, weight
 from focus_rollouts import Run, trainable
 from focus_rollouts.plugins._settings import flat
@@ -50,7 +51,7 @@ class FitTest(PluginTest):
         )
         sources = [
             {"name": "terminal", "tasks": str(self.dir / "val.jsonl"), "agent": {"max_steps": 1}},
-            {"name": "numbers", "tasks": str(tasks), "env": FOLDS[0].removeprefix("env=")},
+            {"name": "numbers", "tasks": str(tasks), "env": yaml.safe_load(FOLDS[0].removeprefix("env="))},
         ]
         job = [f"mix={json.dumps(sources)}", TREE, FOLDS[3], f"sandbox.dir={self.dir}/boxes"]
         keys = f"""
