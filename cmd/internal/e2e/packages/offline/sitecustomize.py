@@ -1,5 +1,6 @@
 """Keeps the packages from the network. Python imports it at its start, so it also acts in focus's workers."""
 
+import multiprocessing
 import sys
 
 LOOPBACK = "127.0.0.1"
@@ -18,3 +19,5 @@ def refuse_network(event: str, arguments: tuple[object, ...]) -> None:
 
 
 sys.addaudithook(refuse_network)
+# SkyRL-Gym's `lcb` gives a new process a local function. That needs the start method of Python 3.13 and earlier.
+multiprocessing.set_start_method("fork")
