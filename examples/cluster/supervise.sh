@@ -22,6 +22,7 @@ probe() {
 
 # Slurm signals the command too. The shell runs this when the command has ended.
 trap 'exit 143' TERM
+trap 'kill -KILL $! 2>/dev/null' EXIT # or the probe would outlive a cancelled job
 
 for ((try = 1; ; try++)); do
 	began=$SECONDS

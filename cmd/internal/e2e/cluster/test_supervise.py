@@ -19,8 +19,10 @@ class SuperviseTest(unittest.TestCase):
         variables = {"SUPERVISE_TRIES": "3", "SUPERVISE_PAUSE": "0.01", "SLURM_JOB_ID": "7"}
         variables["SUPERVISE_STEADY"] = steady
         variables["PATH"] = f"{folder}:{os.environ['PATH']}"
-        code = subprocess.call([SUPERVISE, "1", "sh", "-c", command], cwd=folder, env=variables, timeout=300)
-        return code, (folder / "log").read_text().splitlines()
+        # The pipe stays open as long as a probe lives, so one that is left behind fails the test.
+        arguments = [SUPERVISE, "1", "sh", "-c", command]
+        done = subprocess.run(arguments, cwd=folder, env=variables, stdout=subprocess.PIPE, timeout=300, check=False)
+        return done.returncode, (folder / "log").read_text().splitlines()
 
     def test_a_command_is_started_until_it_ends_well(self):
         self.assertEqual(self.supervise("echo try >>log; test $(wc -l <log) = 2"), (0, ["try"] * 2))
@@ -35,7 +37,7 @@ class SuperviseTest(unittest.TestCase):
         self.assertEqual(self.supervise("echo try >>log; test $(wc -l <log) = 5", steady="0"), (0, ["try"] * 5))
 
     def test_a_cancelled_job_is_not_started_again(self):
-        self.assertEqual(self.supervise("echo try >>log; kill $PPID; exit 130"), (143, ["try"]))
+        self.assertEqual(self.supervise("echo try >>log; kill $PPID; exit 130", "false"), (143, ["try"]))
 
     def test_a_job_that_stops_answering_is_requeued(self):
         answers_once = "mkdir answered 2>/dev/null"
