@@ -129,8 +129,16 @@ func startOwner(t *testing.T, c Config, p *job.Plan, options job.Options) (*Owne
 	if options.Out == "" {
 		options.Out = t.TempDir()
 	}
-	run := spawn(t, func(ctx context.Context) (job.Summary, error) { return p.Run(ctx, options) })
-	until(t, o, func() bool { return o.play != nil })
+	running, ended := context.WithCancelCause(t.Context())
+	run := spawn(t, func(ctx context.Context) (job.Summary, error) {
+		sum, err := p.Run(ctx, options)
+		ended(err)
+		return sum, err
+	})
+	hasBegun := false
+	_ = o.await(running, func() bool { return o.play != nil }) // a short run can end before this sees it
+	o.change(func() { hasBegun = o.play != nil })
+	require.True(t, hasBegun, "the owner has ended before workers could join: %v", context.Cause(running))
 	return o, run
 }
 

@@ -14,6 +14,7 @@ import (
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/testkit/slowtest"
 )
 
 const evaluating = `
@@ -26,7 +27,8 @@ class Game:
 `
 
 func TestANewWorkerKnowsWhichStepsHaveReturnedReadableValues(t *testing.T) {
-	t.Parallel()
+	slowtest.NeedPython(t)
+	t.Chdir(t.TempDir()) // a worker with files changes the working directory, so no other test may run beside this one
 	url, file := server(t).URL, filepath.Join(t.TempDir(), "game.py")
 	require.NoError(t, os.WriteFile(file, []byte(evaluating), 0o600))
 	r := registry(answer)
