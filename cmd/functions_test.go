@@ -16,6 +16,7 @@ import (
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/reward"
+	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 	"focus/search"
@@ -41,6 +42,7 @@ func rewardInGo(_ context.Context, s reward.Sample) (float64, error) {
 }
 
 func TestARewardInGoGivesTheRowsOfOneInPython(t *testing.T) {
+	slowtest.NeedPython(t)
 	inPython := sumsJob(t)
 	inPython.Search = search.TreeGRPO{Trees: 2, Nodes: 2, Rounds: 1}
 	inGo := inPython
@@ -88,6 +90,7 @@ func beamJob(t *testing.T) cmd.Job {
 }
 
 func TestAValueInGoGivesTheRowsOfOneInPython(t *testing.T) {
+	slowtest.NeedPython(t)
 	inPython := beamJob(t)
 	inPython.Keys += "value: " + pythonFile(t, valueInPython)
 	_, want := ran(t, inPython)

@@ -16,6 +16,7 @@ import (
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
+	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -133,6 +134,7 @@ func TestTheLibraryGivesTheRowsOfAJob(t *testing.T) {
 }
 
 func TestAnEstimatorInGoGivesTheRowsOfOneInPython(t *testing.T) {
+	slowtest.NeedPython(t)
 	inPython := sumsJob(t)
 	inPython.Search = search.TreeGRPO{Trees: 2, Nodes: 2, Rounds: 1}
 	inGo := inPython

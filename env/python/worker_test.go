@@ -36,8 +36,8 @@ type answer struct {
 
 func startWorker(t *testing.T, interpreter string) *worker {
 	t.Helper()
-	if _, err := exec.LookPath(interpreter); err != nil {
-		t.Skipf("no Python: %v", err)
+	if interpreter == "python3" {
+		slowtest.NeedPython(t)
 	}
 	cmd := exec.Command(interpreter, "-B", "-c", "from focus_worker.wire import main; main()")
 	cmd.Env = append(os.Environ(), "PYTHONHASHSEED=0", "PYTHONPATH=../../python")

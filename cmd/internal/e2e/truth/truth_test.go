@@ -24,10 +24,8 @@ import (
 const parallelTrainings = 8
 
 func TestTrainings(t *testing.T) {
+	slowtest.NeedPython(t)
 	t.Parallel()
-	if _, err := python(); err != nil {
-		t.Skip("the environment needs python3")
-	}
 	var all errgroup.Group
 	all.SetLimit(parallelTrainings)
 	for _, seed := range parseSeeds(t, cmp.Or(os.Getenv("FOCUS_SEEDS"), quickSeeds)) {
