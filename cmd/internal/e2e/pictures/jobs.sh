@@ -14,8 +14,8 @@ every_shape_shown() {
 	check "$1: groups" shown "$1-groups" "$2" "$tiny" --set tasks.count=4 --set search.size=4 --set agent.max_steps=1
 	check "$1: turns with pictures from a tool" shown "$1-turns" "$2" "$tiny"
 	check "$1: a tree" shown "$1-tree" "$2" "$tiny" --set 'search={kind: spo-tree, widths: [2, 2]}'
-	# The trigger fires at the last step, where a fold needs the final turn after it.
-	check "$1: a fold" shown "$1-fold" "$2" "$tiny" --set agent.final_answer=true \
+	# The trigger fires at the last step, where a fold needs the final turn after it. Only some rollouts get that far.
+	check "$1: a fold" shown "$1-fold" "$2" "$tiny" --set agent.final_answer=true --set search.size=8 \
 		--set 'context={kind: summarize, trigger: {kind: prompt_tokens, max: 170}, max_reply_tokens: 16}'
 	check "$1: an agent with the openai SDK" asked "$1-agent" "$2" "$tiny" --set 'player={kind: program, path: cmd/internal/e2e/pictures/agent.py}'
 	check "$1: transparency and EXIF rotation" shown "$1-ambiguous" "$2" "$tiny" --set "tasks=$work/ambiguous.jsonl" \
