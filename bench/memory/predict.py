@@ -63,8 +63,9 @@ def loop(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: li
 def trl(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: list[str]) -> None:
     import numpy as np
     from datasets import Dataset
+    from focus_rollouts.plugins import _costs
+    from focus_rollouts.plugins._passes import Sorted
     from focus_rollouts.plugins._samples import Sample
-    from focus_rollouts.plugins._trl.passes import Sorted
     from focus_rollouts.plugins.trl import FocusTrainer
 
     def sample(ids: list[int], response: list[int], number: int) -> Sample:
@@ -79,8 +80,8 @@ def trl(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: lis
             lengths = [reply - i % 2 for i in range(len(inputs))]
             return [sample(random_ids(prompt, 0), random_ids(n, 1 + i), i) for i, n in enumerate(lengths)]
 
-        def _cheaper(self, found: Sorted, parts: Sequence[slice], ranks: int) -> bool:
-            return found.cheaper(parts, ranks, model.config.hidden_size, "cuda")
+        def _cheaper(self, found: Sorted[Sample], parts: Sequence[slice], ranks: int) -> bool:
+            return found.cheaper(parts, ranks, _costs.Estimate(_costs.WITH_FLASH_ATTENTION, model.config))
 
     with tempfile.TemporaryDirectory() as out:
         script, args = recipe("trl", f"--out={out}", f"--steps={STEPS}", f"--max-tokens={reply}", *flags)

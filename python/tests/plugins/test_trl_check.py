@@ -5,7 +5,7 @@ from unittest import mock
 
 import torch
 from focus_rollouts.plugins import _tree_attention
-from focus_rollouts.plugins._trl.passes import Sorted
+from focus_rollouts.plugins._passes import Sorted
 from plugged import PluginTest
 from test_trl_plugin import checksums, load
 from test_trl_sampler import config, trainer_of

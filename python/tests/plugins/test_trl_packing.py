@@ -15,9 +15,10 @@ import test_trl_plugin as plugin
 import torch
 from datasets import Dataset
 from focus_rollouts.named import Sets
-from focus_rollouts.plugins import _tree_attention
+from focus_rollouts.plugins import _costs, _tree_attention
 from focus_rollouts.plugins._samples import Sample
-from focus_rollouts.plugins._trl.passes import Sorted
+from focus_rollouts.plugins._passes import Sorted
+from focus_rollouts.plugins._trl.packing import sorted_by_ids
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig, PromptTuningConfig
 from plugged import MODEL, TASKS, PluginTest
@@ -46,7 +47,7 @@ def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2):
 class Packing(PluginTest):
     def setUp(self):
         super().setUp()
-        self.enterContext(mock.patch("focus_rollouts.plugins._trl.passes._OF_A_PACK", 0))
+        self.enterContext(mock.patch("focus_rollouts.plugins._costs._TINY_HIDDEN_SIZE", 0))
         self.enterContext(mock.patch.object(_tree_attention, "BLOCK", 32))
 
     def trainer(self, model, pack_tokens=None, peft=None, kind=FocusTrainer, **config):
@@ -242,7 +243,7 @@ class Packing(PluginTest):
 
     def test_small_packs_are_told_once_with_a_limit_that_helps(self):
         rows = rewritten(rollouts=2, turns=30, prompt=300, reply=150, result=480)
-        found = Sorted(rows)
+        found = sorted_by_ids(rows)
         for pack_tokens in 4096, None:
             [text] = self.repeats(rows, pack_tokens)
             advised = int(re.search(r"rows-repeat.*set pack_tokens=(\d+)", text)[1])
@@ -299,31 +300,35 @@ class WithAJob(PluginTest):
                 self.assertEqual(sum("because loss_type='bnpo'" in str(one.message) for one in caught), reasons)
 
 
+def estimate(costs, hidden_size):
+    return _costs.Estimate(costs, types.SimpleNamespace(hidden_size=hidden_size))
+
+
 class Passes(unittest.TestCase):
     def test_thirty_turns_take_an_eighth_of_the_tokens(self):
         rows = rewritten(rollouts=16, turns=30, reply=38, result=23)
-        found, lengths = Sorted(rows), [len(row.ids) for row in rows]
+        found, lengths = sorted_by_ids(rows), [len(row.ids) for row in rows]
         for size, ranks in (2, 1), (2, 8), (4, 2), (8, 1), (8, 2):
             with self.subTest(size=size, ranks=ranks):
                 parts = found.passes(size * max(lengths), ranks, 16 // (size * ranks))
                 self.assertLess(8 * sum(map(found.tokens, parts)), sum(lengths))
                 self.assertLess(found.tokens(parts[0]), 1.2 * found.tokens(parts[-1]))
-                self.assertTrue(found.cheaper(parts, ranks, 1024, "cuda"))
+                self.assertTrue(found.cheaper(parts, ranks, estimate(_costs.WITH_FLASH_ATTENTION, 1024)))
 
     def test_on_a_cpu_short_rows_are_packed_unless_the_model_is_tiny(self):
-        found = Sorted(rewritten(rollouts=2, turns=3, reply=10, result=10))
+        found = sorted_by_ids(rewritten(rollouts=2, turns=3, reply=10, result=10))
         parts = found.passes(4096, 1, 1)
         self.assertLess(found.computed([]), 512)
-        self.assertTrue(found.cheaper(parts, 1, 576, "cpu"))
-        self.assertFalse(found.cheaper(parts, 1, 128, "cpu"))
-        self.assertFalse(found.cheaper(parts, 1, 576, "cuda"))
+        self.assertTrue(found.cheaper(parts, 1, estimate(_costs.ON_A_CPU, 576)))
+        self.assertFalse(found.cheaper(parts, 1, estimate(_costs.ON_A_CPU, 128)))
+        self.assertFalse(found.cheaper(parts, 1, estimate(_costs.WITH_FLASH_ATTENTION, 576)))
 
     def test_each_row_is_in_one_pass_and_each_rank_has_equally_many(self):
         for seed in range(100):
             rng = random.Random(seed)
             rows = rewritten(rollouts=rng.randrange(6), turns=rng.randint(1, 6))
             found, limit, ranks, steps = (
-                Sorted(rows),
+                sorted_by_ids(rows),
                 rng.randrange(20, 300),
                 rng.randint(1, 3),
                 rng.randint(1, 3),

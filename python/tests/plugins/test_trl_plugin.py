@@ -14,7 +14,7 @@ from datasets import Dataset
 from focus_rollouts import JobError, arrays, info, old_logprobs, trainable, weighted
 from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._trl.loss import RowsTrainer
-from focus_rollouts.plugins._trl.passes import Sorted
+from focus_rollouts.plugins._passes import Sorted
 from focus_rollouts.plugins._trl.settings import KNOWN, settings_of, warn_of_ratios
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import IA3Config, LoraConfig, get_peft_model

@@ -71,7 +71,7 @@ class SkippingTest(PluginTest):
     def setUp(self):
         super().setUp()
         self.enterContext(mock.patch.object(skipping, "_CHECKED_TOKENS", 1))
-        self.enterContext(mock.patch("focus_rollouts.plugins._trl.passes._OF_A_PACK", 0))
+        self.enterContext(mock.patch("focus_rollouts.plugins._costs._TINY_HIDDEN_SIZE", 0))
 
     def trainer(self, model=None, **settings):
         return packing.Packing.trainer(self, model or small("qwen3"), **{"gradient_accumulation_steps": 4} | settings)

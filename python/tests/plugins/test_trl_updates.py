@@ -10,7 +10,7 @@ from accelerate.utils import gather_object
 from contract import ENTROPY, KL, REFERENCE, SIZE, Case, Contract, Update, divisor, every, key, take_gradient, weight
 from datasets import Dataset
 from focus_rollouts import Row
-from focus_rollouts.plugins._trl.passes import Sorted
+from focus_rollouts.plugins._passes import Sorted
 from focus_rollouts.plugins.trl import FocusTrainer
 from plugged import MODEL, TASKS, TREE, PluginTest
 from transformers import AutoModelForCausalLM, PrinterCallback, TrainerCallback

@@ -16,11 +16,12 @@ from typing import Any
 import torch
 from accelerate.utils import broadcast_object_list, gather_object
 
+from .. import _costs
+from .._passes import Sorted
 from .._samples import Sample, blank, with_a_picture
 from .._updates import count_rollouts, deal
 from .internals import Hooked, Internals
-from .packing import bound_to_passes
-from .passes import Sorted
+from .packing import bound_to_passes, sorted_by_ids
 from .ranks import parts_from_main_process
 from .skipping import may_idle, may_skip, needed
 from .terms import Averaging, Factors, parts_of
@@ -220,7 +221,7 @@ class DealingTrainer(Hooked):
         ranks = self.accelerator.num_processes
         if self._pack_tokens == 0 or bound_to_passes(self):
             return [[] for _ in range(ranks)]
-        found = Sorted(rows)
+        found = sorted_by_ids(rows)
         parts = found.passes(limit, ranks, steps)
         if not self._cheaper(found, parts, ranks):
             parts = []
@@ -229,10 +230,11 @@ class DealingTrainer(Hooked):
         at_once = [[found.rows[part] for part in parts[at : at + ranks]] for at in range(0, len(parts), ranks)]
         return [[_filled(packs[rank], max(map(len, packs))) for packs in at_once] for rank in range(ranks)]
 
-    def _cheaper(self, found: Sorted, parts: Sequence[slice], ranks: int) -> bool:
-        return found.cheaper(parts, ranks, self.model.config.hidden_size, self.accelerator.device.type)
+    def _cheaper(self, found: Sorted[Sample], parts: Sequence[slice], ranks: int) -> bool:
+        costs = _costs.ON_A_CPU if self.accelerator.device.type == "cpu" else _costs.IN_BLOCKS
+        return found.cheaper(parts, ranks, _costs.Estimate(costs, self.model.config.get_text_config()))
 
-    def _warn_of_repeats(self, found: Sorted, computed: int, limit: int, steps: int) -> None:
+    def _warn_of_repeats(self, found: Sorted[Sample], computed: int, limit: int, steps: int) -> None:
         """Warns once if the model computes shared tokens many times despite packing.
 
         It replaces the job's warning rows-repeat, because the job cannot know what the packs save.
@@ -304,7 +306,7 @@ class DealingTrainer(Hooked):
         """
         if self._pack_tokens == 0:
             return []
-        found = Sorted(rows)
+        found = sorted_by_ids(rows)
         parts = [slice(at, at + size) for at in range(0, len(rows), size)]
         fits = self._pack_tokens is None or max(map(found.tokens, parts)) <= self._pack_tokens
         return [found.rows[part] for part in parts] if fits and self._cheaper(found, parts, 1) else []

@@ -12,6 +12,7 @@ from accelerate.utils import is_peft_model
 from ..._rows._replay import trl_mask
 from ...packing import pack
 from .. import _tree_attention
+from .._passes import Sorted
 from .._samples import Sample
 from .internals import METHODS_OF_THE_LOSS, Internals
 
@@ -73,6 +74,12 @@ def hindrance(trainer: GRPOTrainer) -> str:
     if setting := bound_to_passes(trainer):
         return f"{setting} depends on the sequences of a forward pass, so only those share their prefixes"
     return ""
+
+
+def sorted_by_ids(rows: Sequence[Sample]) -> Sorted[Sample]:
+    """Sorts sequences by their ids before the last trained token, which are the ids that `pack` puts into a pack."""
+    stops = [len(row.prompt) + np.flatnonzero(row.mask)[-1] if row.trained else 0 for row in rows]
+    return Sorted(rows, [row.ids[:stop] for row, stop in zip(rows, stops, strict=True)])
 
 
 class Packed:
