@@ -7,7 +7,6 @@ from unittest import mock
 
 import test_sampler_engine as engines
 import torch
-from focus_rollouts.plugins import _tree_attention
 from focus_rollouts.plugins._sampler import cache, stems
 from focus_rollouts.plugins._sampler.prefixes import can_share
 from focus_rollouts.plugins._sampler.requests import Queue, Request
@@ -19,6 +18,7 @@ from test_sampler_engine import made, shapes_of, tokenizer
 from transformers import Qwen3ForCausalLM
 from trl.trainer.utils import add_fused_lm_head
 
+MODELS = "gemma3_text", "granite", "llama", "mistral", "mixtral", "olmo2", "phi3", "qwen2", "qwen3", "qwen3_moe", "smollm3"
 SYSTEM = list(range(10, 210))
 
 
@@ -52,7 +52,7 @@ class PrefixesTest(unittest.TestCase):
 
     def test_every_listed_model_with_its_sliding_window(self) -> None:
         lora = LoraConfig(target_modules="all-linear", init_lora_weights=False, lora_dropout=0.5, task_type="CAUSAL_LM")
-        models = {kind: small(kind, "sdpa", vocab_size=2048) for kind in _tree_attention.MODELS}
+        models = {kind: small(kind, "sdpa", vocab_size=2048) for kind in MODELS}
         models |= {"eager": small("mistral", vocab_size=2048), "LoRA": get_peft_model(made(), lora)}
         for name, model in models.items():
             with self.subTest(name):
@@ -135,7 +135,7 @@ class PrefixesTest(unittest.TestCase):
     def test_scores_compute_what_they_share_once(self) -> None:
         long = SYSTEM * 2
         prompts = [long + [7, 8], [5], long + [9], long[:50], long + [9], [6, 7], long + [7, 3, 4]]
-        for kind in _tree_attention.MODELS:
+        for kind in MODELS:
             with self.subTest(kind):
                 model = small(kind, "sdpa").eval()
                 add_fused_lm_head(model)

@@ -18,9 +18,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 import torch
 from accelerate.utils import is_peft_model
-from transformers import DynamicCache
+from transformers import DynamicCache, DynamicLayer
+from transformers.cache_utils import DynamicSlidingWindowLayer
 
-from .. import _tree_attention
+from ... import hf
 from . import stems
 from .cache import empty_cache
 from .stems import Ids
@@ -36,7 +37,12 @@ def can_share(model: PreTrainedModel | PeftModel) -> bool:
     adapters = model.peft_config.values() if is_peft_model(model) else ()
     return (
         type(base).__module__.startswith("transformers.")
-        and not _tree_attention.unsupported(base)
+        and base.config.get_text_config() is base.config
+        and base.is_backend_compatible()
+        and all(type(layer) in (DynamicLayer, DynamicSlidingWindowLayer) for layer in DynamicCache(config=base.config).layers)
+        and not getattr(base.config, "use_bidirectional_attention", False)
+        and getattr(base.config, "is_causal", True)
+        and not hf._rope_problem(base.config)
         and all(map(_is_plain_lora, adapters))
     )
 
