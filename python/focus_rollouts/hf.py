@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch.utils.checkpoint import checkpoint
 
 from ._models import _attention, _head, _pixels
@@ -37,7 +38,6 @@ MODELS = (
 _MROPE_MODELS = ("qwen2_5_vl", "qwen3_vl", "qwen3_vl_moe")
 # These hand the mask and the positions to a text model, which can be of any type.
 _WRAPPER_MODELS = ("idefics3",)
-_CHUNK = 256  # the tokens whose logits `logprobs` holds at a time
 
 
 def unpackable(model: torch.nn.Module) -> str:
@@ -105,8 +105,9 @@ def logprobs(
     processor: The model's `AutoProcessor`. A pack with images needs it.
     """
     inner = _unwrapped(model)
-    keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
-    if len(keep) > _CHUNK and _head.separable(model, inner):
+    predictors, at = np.unique(packed.predictors, return_inverse=True)
+    if len(predictors) > _head.chunk_size(inner) and _head.separable(model, inner):
+        keep = torch.as_tensor(predictors, device=inner.device)
         head = _head.Head(inner, keep)
         with head:
             first = _logits(model, packed, processor, keep)
@@ -146,28 +147,38 @@ def _temperatures(packed: Pack, given: float | None) -> torch.Tensor:
 
 
 def _table(logits: torch.Tensor, temperatures: torch.Tensor) -> torch.Tensor:
-    return (logits.float() / temperatures.to(logits.device, torch.float32)[:, None]).log_softmax(-1)
+    # The division also turns logits of 16 bits into float32, which saves a pass over them.
+    return (logits / temperatures.to(logits.device, torch.float32)[:, None]).log_softmax(-1)
 
 
 def _in_chunks(
-    packed: Pack, head: _head.Head, first: torch.Tensor, at: torch.Tensor, temperatures: torch.Tensor
+    packed: Pack, head: _head.Head, first: torch.Tensor, at: NDArray[np.intp], temperatures: torch.Tensor
 ) -> torch.Tensor:
-    """Returns the logprobs of the terms. The backward pass computes the logits of each chunk again."""
-    targets, sets = _targets([packed], at.device)
-    order = at.argsort()
+    """Returns the logprobs of the terms. The backward pass computes the logits of each chunk again.
+
+    The terms are sorted by their predictors, so a chunk takes slices of them, and never waits for the device.
+    """
+    device, order = first.device, at.argsort()
+    sorted_at = at[order]
+    places, to_sorted, to_terms = (torch.as_tensor(x, device=device) for x in (sorted_at, order, order.argsort()))
+    targets, sets = _targets([packed], device)
+    targets, sets = targets[to_sorted], None if sets is None else sets[to_sorted]
+    temperatures = temperatures.to(device)
 
     def of_logits(logits: torch.Tensor, start: int) -> torch.Tensor:
-        terms = order[(start <= at[order]) & (at[order] < start + len(logits))]
+        terms = slice(*sorted_at.searchsorted([start, start + len(logits)]).tolist())
         table = _table(logits, temperatures[start : start + len(logits)])
-        return _picked(table, at[terms] - start, targets[terms], None if sets is None else sets[terms])
+        return _picked(table, places[terms] - start, targets[terms], None if sets is None else sets[terms])
 
     def of_hidden(hidden: torch.Tensor, start: int) -> torch.Tensor:
         return of_logits(head.logits(hidden), start)
 
     found = [of_logits(first, 0)]  # DistributedDataParallel expects a gradient for the model's own output
-    for number, hidden in enumerate(head.hidden[len(first) :].split(_CHUNK)):  # type: ignore[no-untyped-call, unused-ignore]
-        found.append(checkpoint(of_hidden, hidden, len(first) + number * _CHUNK, use_reentrant=False))
-    return torch.cat(found)[order.argsort()]
+    start = len(first)
+    for hidden in head.hidden[start:].split(head.chunk_size):  # type: ignore[no-untyped-call, unused-ignore]
+        found.append(checkpoint(of_hidden, hidden, start, use_reentrant=False))
+        start += len(hidden)
+    return torch.cat(found)[to_terms]
 
 
 def _targets(packs: list[Pack], device: torch.device) -> tuple[torch.Tensor, torch.Tensor | None]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import torch
 
@@ -12,6 +12,7 @@ if TYPE_CHECKING:
 
 # A test compares each of these model types with its own forward pass.
 PLAIN = (
+    "glm4_moe",
     "gpt_oss",
     "idefics3",
     "lfm2",
@@ -25,15 +26,19 @@ PLAIN = (
     "qwen2_5_vl",
     "qwen3",
     "qwen3_5",
+    "qwen3_5_moe",
+    "qwen3_5_moe_text",
     "qwen3_5_text",
     "qwen3_moe",
+    "qwen3_next",
     "qwen3_vl",
     "qwen3_vl_moe",
     "smollm3",
 )
-CAPPED = ("gemma2", "gemma3_text")
-SCALED = ("granite",)
+CAPPED = ("gemma2", "gemma3_text", "gemma4_text")
+SCALED = ("granite", "granitemoehybrid")
 FIRST = 8  # the tokens whose logits the model still computes itself
+CHUNK_SIZES = (256, 2048)  # the fewest and the most tokens whose logits are held at a time
 KNOWN_PACKAGES = ("transformers", "peft", "accelerate", "torch")
 
 
@@ -58,7 +63,17 @@ def separable(model: torch.nn.Module, inner: PreTrainedModel, packages: tuple[st
         type(layer) is torch.nn.Linear
         and type(layer.weight) is torch.nn.Parameter
         and not hasattr(layer.weight, "ds_id")
+        and not layer.weight.is_meta  # an offloaded weight is loaded only within the layer's call
     )
+
+
+def chunk_size(model: PreTrainedModel) -> int:
+    """Returns the number of tokens whose logits are held at a time.
+
+    Each chunk adds to the gradient of the whole matrix. With as many tokens as the matrix has columns, that is a small part of its work.
+    """
+    fewest, most = CHUNK_SIZES
+    return min(most, max(fewest, int(model.config.get_text_config().hidden_size)))
 
 
 def _known(forward: Callable[..., object], packages: tuple[str, ...]) -> bool:
@@ -71,6 +86,33 @@ def _known(forward: Callable[..., object], packages: tuple[str, ...]) -> bool:
     return not hasattr(forward, "__wrapped__") or _known(forward.__wrapped__, packages)
 
 
+class _WithGradientTo(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
+    """Returns `value`, and hands its gradient to `receiver`, in the receiver's precision."""
+
+    @staticmethod
+    def forward(ctx: Any, value: torch.Tensor, receiver: torch.Tensor) -> torch.Tensor:
+        return value.view_as(value)
+
+    @staticmethod
+    def backward(ctx: Any, *grads: torch.Tensor) -> tuple[None, torch.Tensor]:
+        return None, grads[0]
+
+
+class _CastOnce:
+    """The matrix of the output layer in the precision of the computation, for all chunks."""
+
+    def __init__(self, weight: torch.Tensor, dtype: torch.dtype) -> None:
+        self._cast = weight.detach().to(dtype)
+        # The gradients of the chunks meet here, because a sum in 16 bits would round the later ones away.
+        # The tensor has one value, so only its gradient takes memory.
+        wide = weight.new_zeros((), dtype=torch.promote_types(weight.dtype, torch.float32)).expand_as(weight)
+        self._sum = _WithGradientTo.apply(wide, weight)  # type: ignore[no-untyped-call, unused-ignore]
+
+    def for_a_chunk(self) -> torch.Tensor:
+        weight: torch.Tensor = _WithGradientTo.apply(self._cast, self._sum)  # type: ignore[no-untyped-call, unused-ignore]
+        return weight
+
+
 class Head:
     """The output layer of one forward pass. Within `with`, the model computes only the first logits, and `hidden` gets the inputs for all."""
 
@@ -78,6 +120,7 @@ class Head:
 
     def __init__(self, model: PreTrainedModel, keep: torch.Tensor) -> None:
         self._layer, self._config, self._keep = model.get_output_embeddings(), model.config, keep
+        self.chunk_size = chunk_size(model)
 
     def __enter__(self) -> None:
         self._hook = self._layer.register_forward_pre_hook(self._intercept, prepend=True)
@@ -91,7 +134,9 @@ class Head:
             self.hidden = self.hidden[self._keep]
         device = self.hidden.device.type
         # accelerate switches autocast on only within the forward pass.
-        self._autocast = device, torch.get_autocast_dtype(device), torch.is_autocast_enabled(device)
+        dtype, enabled = torch.get_autocast_dtype(device), torch.is_autocast_enabled(device)
+        self._autocast = device, dtype, enabled
+        self._weight = _CastOnce(self._layer.weight, dtype if enabled else self._layer.weight.dtype)
         return self.hidden[None, :FIRST]
 
     def reproduces(self, first: torch.Tensor) -> bool:
@@ -100,9 +145,10 @@ class Head:
 
     def logits(self, hidden: torch.Tensor) -> torch.Tensor:
         """Returns the model's logits for a part of `hidden`."""
-        # With the cache, the gradients of all parts would be added up in 16 bits.
+        weights = {"weight": self._weight.for_a_chunk()}
+        # With the cache, the gradients of a bias would be added up in 16 bits.
         with torch.autocast(*self._autocast, cache_enabled=False):
-            logits: torch.Tensor = self._layer(hidden[None]).squeeze(0)
+            logits: torch.Tensor = torch.func.functional_call(self._layer, weights, hidden[None]).squeeze(0)
         if self._config.model_type in SCALED:
             logits = logits / self._config.logits_scaling
         if self._config.model_type in CAPPED and (cap := self._config.final_logit_softcapping):

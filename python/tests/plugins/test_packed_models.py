@@ -53,7 +53,7 @@ def with_lora(model):
 
 class Chunks(unittest.TestCase):
     def setUp(self):
-        self.enterContext(mock.patch.object(hf, "_CHUNK", 9))
+        self.enterContext(mock.patch.object(_head, "CHUNK_SIZES", (9, 9)))
         self.packed = max(pack(random_rows(2, count=8, longest=70), 1), key=lambda one: len(one.targets))
 
     def widest(self, model, error=1e-5):
@@ -72,20 +72,25 @@ class Chunks(unittest.TestCase):
         return max(sizes)
 
     def test_every_listed_model_with_its_scale_or_cap(self):
-        for kind in sorted(
-            {*_head.PLAIN, *_head.CAPPED, *_head.SCALED} - {*hf._MROPE_MODELS, *hf._WRAPPER_MODELS, "qwen3_5"}
-        ):
-            layers = (
-                {
-                    "layer_types": ["linear_attention", "full_attention"],
-                    "linear_key_head_dim": 4,
-                    "linear_value_head_dim": 4,
-                }
-                if kind == "qwen3_5_text"
-                else {}
-            )
+        with_pictures = {"idefics3", "qwen2_5_vl", "qwen3_vl", "qwen3_vl_moe", "qwen3_5", "qwen3_5_moe"}
+        experts = {"num_experts": 4, "num_experts_per_tok": 2}
+        linear = {
+            "layer_types": ["linear_attention", "full_attention"],
+            "linear_key_head_dim": 4,
+            "linear_value_head_dim": 4,
+        }
+        changes = {
+            "gemma4_text": {"vocab_size_per_layer_input": 260, "hidden_size_per_layer_input": 4, "global_head_dim": 16},
+            "glm4_moe": {"n_routed_experts": 8},
+            "granitemoehybrid": {"layer_types": ["attention"] * 2, "shared_intermediate_size": 16, "mamba_n_heads": 8},
+            "qwen3_5_moe_text": linear | experts,
+            "qwen3_5_text": linear,
+            "qwen3_next": linear | experts,
+        }
+        for kind in sorted({*_head.PLAIN, *_head.CAPPED, *_head.SCALED} - with_pictures):
             with self.subTest(kind):
-                self.assertEqual(self.widest(small(kind, final_logit_softcapping=2.0, logits_scaling=3.0, **layers)), 9)
+                model = small(kind, final_logit_softcapping=2.0, logits_scaling=3.0, **changes.get(kind, {}))
+                self.assertEqual(self.widest(model), 9)
 
     def test_branches_and_sampling_masks(self):
         [self.packed] = pack(random_rows(2, count=12, longest=20))

@@ -154,7 +154,7 @@ class PackedPictures(unittest.TestCase):
         found = torch.autograd.grad(loss, list(self.model.parameters()), materialize_grads=True)
         return torch.cat([one.flatten() for one in found])
 
-    @mock.patch.object(hf, "_CHUNK", 2)
+    @mock.patch.object(_head, "CHUNK_SIZES", (2, 2))
     @mock.patch.object(_head, "FIRST", 1)
     def check(self, *limits):
         rows, want, loss = [self.row(line) for line in TREE], [], 0
