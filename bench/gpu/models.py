@@ -31,6 +31,14 @@ SHAPES = {
     "Gemma3-1B": _shape("gemma3_text", 262_144, 26, 1152, 6912, 4, 1, 256, sliding_window=512),
     "Qwen3.5-0.8B": _shape("qwen3_5_text", 248_320, 24, 1024, 3584, 8, 2, 256, linear_num_value_heads=16),
 }
+# A model of each kind, with enough layers to have each of its types of layers.
+KINDS: dict[str, tuple[str, dict[str, Any]]] = {
+    "dense": ("Qwen3-0.6B", {"num_hidden_layers": 6}),
+    "lora": ("Qwen3-0.6B", {"num_hidden_layers": 6}),
+    "experts": ("Qwen3-30B-A3B", {"num_hidden_layers": 2, "num_experts": 16}),
+    "window": ("Gemma3-1B", {"num_hidden_layers": 6}),
+    "linear": ("Qwen3.5-0.8B", {"num_hidden_layers": 4}),
+}
 _TINY = _shape("", 1024, 2, 64, 128, 2, 1, 32)
 _TINY_OF_TYPE: dict[str, dict[str, Any]] = {
     "qwen3_moe": {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 32},
