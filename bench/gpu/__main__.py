@@ -5,6 +5,7 @@ The exit status is 1 if a check has failed, and 3 if all have worked but a floor
 
 import argparse
 import fnmatch
+import multiprocessing
 import pathlib
 import signal
 import sys
@@ -46,6 +47,7 @@ def main() -> int:
     found = machine.describe(args.device)
     settings = Settings(args.device, args.size or found.size, args.seed, args.profile)
     report = Report(args.out, found, settings)
+    multiprocessing.set_forkserver_preload(["focus_rollouts.plugins.trl"])
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         Runner(found, settings, report).run(checks)

@@ -25,6 +25,8 @@ class Check:
 
 # The untimed checks come first, so that the timed ones do not hold memory while they wait for them.
 FIRST_PART = [
+    Check("memory-loop", "peaks:compare", ("loop",), gib=32, small_gib=16),
+    Check("memory-trl", "peaks:compare", ("trl",), gib=34, small_gib=18),
     Check("readme", "trainings:readme", gib=2, seconds=300),
     Check("train-bfloat16", "trainings:two_steps", ("dense", "bfloat16"), gib=7),
     Check("train-float16", "trainings:two_steps", ("dense", "float16"), gib=11),
@@ -37,12 +39,10 @@ FIRST_PART = [
     Check("gradient-experts", "gradients:compare", ("experts",), gib=13),
     Check("gradient-window", "gradients:compare", ("window",), gib=12),
     Check("gradient-linear", "gradients:compare", ("linear",), gib=11),
-    Check("memory-loop", "peaks:compare", ("loop",), gib=34, small_gib=16),
-    Check("memory-trl", "peaks:compare", ("trl",), gib=36, small_gib=18),
-    Check("step-short", "steps:compare", (100, 1.0), gib=24, small_gib=10),
-    Check("step-long", "steps:compare", (4000, 0.5), gib=48, small_gib=20),
+    Check("step-short", "steps:compare", (100, 1.0), gib=22, small_gib=10),
+    Check("step-long", "steps:compare", (4000, 0.5), gib=46, small_gib=20),
     Check("packs-dense", "packs:beside_flash", ("Qwen3-1.7B", 28), gib=22, small_gib=20),
-    Check("packs-linear", "packs:beside_flash", ("Qwen3.5-0.8B", 4), gib=14),
+    Check("packs-linear", "packs:beside_flash", ("Qwen3.5-9B", 4), gib=20, small_gib=16),
     Check("packs-padded", "packs:beside_padding", ("Qwen3-1.7B", 28), gib=20),
 ]
 

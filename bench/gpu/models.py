@@ -30,6 +30,7 @@ SHAPES = {
     "Qwen3-30B-A3B": _shape("qwen3_moe", 151_936, 48, 2048, 6144, 32, 4, 128, **_EXPERTS),
     "Gemma3-1B": _shape("gemma3_text", 262_144, 26, 1152, 6912, 4, 1, 256, sliding_window=512),
     "Qwen3.5-0.8B": _shape("qwen3_5_text", 248_320, 24, 1024, 3584, 8, 2, 256, linear_num_value_heads=16),
+    "Qwen3.5-9B": _shape("qwen3_5_text", 248_320, 32, 4096, 12_288, 16, 4, 256, linear_num_value_heads=32),
 }
 # A model of each kind, with enough layers to have each of its types of layers.
 KINDS: dict[str, tuple[str, dict[str, Any]]] = {

@@ -47,9 +47,12 @@ def both_counts(rows: list[Row]) -> dict[str, dict[str, int]]:
 
 
 def trainable(trial: Trial, name: str, layers: int) -> PreTrainedModel:
+    """Returns a model with so many of its layers. Its vocabulary shrinks alike, and so keeps its share of the time."""
     dtype = torch.bfloat16 if trial.device == "cuda" else torch.float32
-    trial.note(model=name, layers=layers)
-    return models.checkpointed(models.build(trial, name, dtype, num_hidden_layers=layers))
+    shape = models.SHAPES[name]
+    vocabulary = shape["vocab_size"] * layers // shape["num_hidden_layers"]
+    trial.note(model=name, layers=layers, vocabulary=vocabulary)
+    return models.checkpointed(models.build(trial, name, dtype, num_hidden_layers=layers, vocab_size=vocabulary))
 
 
 def beside_flash(trial: Trial, name: str, layers: int) -> None:

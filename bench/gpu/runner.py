@@ -41,7 +41,6 @@ class Started:
         arguments = check, settings, pathlib.Path(self._folder.name), log, theirs
         # Forks share the time of the imports, but CUDA does not survive a fork.
         forks, spawns = multiprocessing.get_context("forkserver"), multiprocessing.get_context("spawn")
-        forks.set_forkserver_preload(["focus_rollouts.plugins.trl"])
         self.process = (forks if settings.device == "cpu" else spawns).Process(target=perform, args=arguments)
         self.process.start()
         theirs.close()

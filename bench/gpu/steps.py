@@ -72,7 +72,7 @@ class Clock(TrainerCallback):  # type: ignore[misc, unused-ignore]
 
 def measure(trial: Trial, kind: type[GRPOTrainer], model: pathlib.Path, prompt: int, reply: int) -> Step:
     """Returns the mean of the timed steps, with the shortest of their longest replies."""
-    groups, count = trial.pick(tiny=(1, 1), small=(2, 2), large=(4, 2))
+    groups, count = trial.pick(tiny=(1, 1), small=(2, 3), large=(4, 3))
     tasks = [{"prompt": [{"role": "user", "content": words.text(prompt, (trial.seed, n))}]} for n in range(8 * groups)]
     args = GRPOConfig(
         str(trial.folder / kind.__name__),

@@ -112,8 +112,11 @@ class Trial:
             print(f"{title}, by {key}", averages.table(sort_by=key, row_limit=25), sep="\n", flush=True)
 
     def _wait(self, state: str) -> None:
-        if self.device == "cuda" and (torch := sys.modules.get("torch")) and torch.cuda.is_initialized():
-            torch.cuda.synchronize()
+        if self.device == "cuda":
+            import torch
+
+            self.clock()
+            torch.cuda.empty_cache()
         self._runner.send(("state", state))
         self._runner.recv()
 

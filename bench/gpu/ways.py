@@ -20,7 +20,7 @@ type Work = Callable[[], None]
 def backward(model: PreTrainedModel, packs: list[Pack]) -> None:
     for packed in packs:
         advantages = torch.as_tensor(packed.advantages, device=model.device)
-        (hf.logprobs(model, packed, temperature=1.0) * advantages).sum().backward()
+        _differentiate((hf.logprobs(model, packed, temperature=1.0) * advantages).sum())
 
 
 def packed(model: PreTrainedModel, rows: list[Row]) -> Work:
@@ -68,7 +68,7 @@ def own(model: PreTrainedModel, rows: list[Row]) -> Work:
             trained = sum(row["loss_mask"])  # they are the last tokens
             logits = model(input_ids=ids[:, :-1], logits_to_keep=trained, use_cache=False).logits[0]
             loss = torch.nn.functional.cross_entropy(logits.float(), ids[0, -trained:], reduction="sum")
-            (-loss * (row["advantages"] or [0])[-1]).backward()
+            _differentiate(-loss * (row["advantages"] or [0])[-1])
 
     return work
 
@@ -83,6 +83,11 @@ def gradient(model: PreTrainedModel, work: Work) -> torch.Tensor:
 
 def error(found: torch.Tensor, right: torch.Tensor) -> float:
     return float((found - right).norm() / right.norm())
+
+
+def _differentiate(loss: torch.Tensor) -> None:
+    with torch.autocast(loss.device.type, enabled=False):  # a trainer casts only the forward pass
+        loss.backward()
 
 
 def _end_to_end(packs: list[Pack]) -> Pack:
