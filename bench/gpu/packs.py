@@ -138,6 +138,8 @@ def beside_padding(trial: Trial, name: str, layers: int) -> None:
             width = max(len(row["token_ids"]) - 1 for row in rows)
             found.append({**sizes, "padded_tokens": width * len(rows), "seconds": seconds})
             trial.note(hidden_size=model.config.hidden_size, groups=found)
-            pairs.append((sizes["unpacked"]["tokens"] / sizes["packed"]["tokens"], seconds["padded"] / seconds["packed"]))
+            pairs.append(
+                (sizes["unpacked"]["tokens"] / sizes["packed"]["tokens"], seconds["padded"] / seconds["packed"])
+            )
     trial.show("token ratio " + " ".join(f"{ratio:5.2f}" for ratio, _ in pairs))
     trial.show("speed-up    " + " ".join(f"{speed_up:5.2f}" for _, speed_up in pairs))

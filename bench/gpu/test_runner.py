@@ -28,7 +28,9 @@ def hang(trial: Trial, fifo: str) -> None:
 
 
 def read_results(trial: Trial, results: str) -> None:
-    trial.note(seen={name: one["status"] for name, one in json.loads(pathlib.Path(results).read_text())["checks"].items()})
+    trial.note(
+        seen={name: one["status"] for name, one in json.loads(pathlib.Path(results).read_text())["checks"].items()}
+    )
 
 
 def miss(trial: Trial) -> None:

@@ -48,7 +48,9 @@ def drift_shown(trial: Trial) -> Iterator[None]:
 
 def readme(trial: Trial) -> None:
     script = runpy.run_path(str(CLONE / "bench/readme/measure.py"))
-    code = script["replace_once"](script["script"]("pairs", trial.seed), "use_cpu=True", f"use_cpu={trial.device == 'cpu'}")
+    code = script["replace_once"](
+        script["script"]("pairs", trial.seed), "use_cpu=True", f"use_cpu={trial.device == 'cpu'}"
+    )
     (trial.folder / "example.py").write_text(code)
     shutil.copytree(CLONE / "policy/tinylm/model", "quickstart/tinylm")
     with drift_shown(trial):
