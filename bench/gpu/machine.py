@@ -1,5 +1,6 @@
 """Describes the machine: its GPU, its cores and the versions of its packages."""
 
+import contextlib
 import dataclasses
 import importlib.metadata
 import importlib.util
@@ -58,7 +59,8 @@ def describe(device: str) -> Machine:
 
     versions = {"python": platform.python_version()}
     for name in PACKAGES:
-        versions |= {name: found.version for found in list(importlib.metadata.distributions(name=name))[:1]}
+        with contextlib.suppress(importlib.metadata.PackageNotFoundError):
+            versions[name] = importlib.metadata.version(name)
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     if device == "cpu":
         return Machine("CPU", 0, cores, versions)

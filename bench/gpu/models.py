@@ -71,7 +71,7 @@ def build(trial: Trial, name: str, dtype: torch.dtype = torch.bfloat16, **change
         return AutoModelForCausalLM.from_config(config(trial, name, **changes), dtype=dtype)
 
 
-@torch.no_grad()
+@torch.no_grad()  # type: ignore[untyped-decorator, unused-ignore]
 def end_replies(model: PreTrainedModel, mean_tokens: float) -> None:
     """Changes the weights so that the model writes only words, and ends its reply with a chance of 1 / mean_tokens.
 

@@ -41,11 +41,12 @@ class Report:
         self._write()
 
     def record(self, name: str, kind: str, value: Any) -> None:
+        """Adds a value to the field of the result that `kind` names."""
         result = self._results[name]
         if kind == "figures":
             result.figures |= value
         else:
-            {"line": result.lines, "floor": result.floors, "failure": result.failures}[kind].append(value)
+            getattr(result, kind).append(value)
         self._write()
 
     def end(self, name: str, seconds: float, why_left_out: str) -> None:

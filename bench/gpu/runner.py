@@ -160,7 +160,7 @@ class Runner:
         self._fail(one, f"its process has ended with status {one.process.exitcode}")
 
     def _fail(self, one: Started, why: str) -> None:
-        self._report.record(one.check.name, "failure", why)
+        self._report.record(one.check.name, "failures", why)
         self._end(one, "")
 
     def _end(self, one: Started, why_left_out: str) -> None:

@@ -60,19 +60,19 @@ class Trial:
     def show(self, text: str) -> None:
         """Adds a line to the table."""
         print(text, flush=True)
-        self._runner.send(("line", text))
+        self._runner.send(("lines", text))
 
     def floor(self, what: str, value: float, bound: Literal["at most", "at least"], limit: float) -> None:
         """Adds a ratio of times to the table, and marks it as met or missed. With tiny shapes it is not judged."""
         met = value <= limit if bound == "at most" else value >= limit
         verdict = "not judged" if self.size == "tiny" else "met" if met else "missed"
-        self._runner.send(("floor", {"what": what, "value": value, "bound": bound, "limit": limit, "verdict": verdict}))
+        self._runner.send(("floors", {"what": what, "value": value, "bound": bound, "limit": limit, "verdict": verdict}))
 
     def require(self, holds: object, otherwise: str) -> None:
         """Fails the check unless the condition holds. The check goes on, so that its other figures are kept."""
         if not holds:
             print("FAILED:", otherwise, flush=True)
-            self._runner.send(("failure", otherwise))
+            self._runner.send(("failures", otherwise))
 
     @contextlib.contextmanager
     def alone(self) -> Iterator[None]:
@@ -139,7 +139,7 @@ def perform(check: Check, settings: Settings, folder: pathlib.Path, log: pathlib
         end = "end", str(reason)
     except BaseException as error:  # noqa: BLE001 - the runner reports it
         traceback.print_exc()
-        runner.send(("failure", f"{type(error).__name__}: {error}"))
+        runner.send(("failures", f"{type(error).__name__}: {error}"))
         end = "end", ""
     sys.stdout.flush()
     sys.stderr.flush()

@@ -94,8 +94,9 @@ def _end_to_end(packs: list[Pack]) -> Pack:
     """Returns a pack without branches, whose positions begin again with each sequence."""
     starts = np.cumsum([0, *(len(one.ids) for one in packs)])
     names = "ids", "positions", "targets", "old_logprobs", "advantages", "weights", "rows"
+    joined: dict[str, Any] = {name: np.concatenate([getattr(one, name) for one in packs]) for name in names}
     return Pack(
-        **{name: np.concatenate([getattr(one, name) for one in packs]) for name in names},
+        **joined,
         ends=np.full(starts[-1], starts[-1]),
         predictors=np.concatenate([one.predictors + start for one, start in zip(packs, starts, strict=False)]),
     )
