@@ -11,6 +11,9 @@ from numpy.typing import NDArray
 
 from ._costs import Estimate
 
+# A choice of packs is good enough if it computes at most this many times the tokens of the best one.
+CLEARLY_MORE = 1.2
+
 
 class Sorted[Row]:
     """Training sequences, sorted by their token ids, so that each shares its longest prefix with a neighbour.
@@ -52,7 +55,7 @@ class Sorted[Row]:
         """Returns a pack size of at least `limit`, with which the model computes at most 20 % more tokens than with
         packs of any size.
         """
-        enough = 1.2 * self.fewest(ranks, steps)
+        enough = CLEARLY_MORE * self.fewest(ranks, steps)
         while limit < self.computed([]) and self.computed(self.passes(limit, ranks, steps)) > enough:
             limit = 1024 * math.ceil(1.2 * limit / 1024)
         return limit

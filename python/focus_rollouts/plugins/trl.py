@@ -215,8 +215,10 @@ class FocusTrainer(RowsTrainer):
         can_share = args.world_size > 1 and bool(self._keys.objects) and not has_several_machines(args)
         super().__init__(model, args=args, train_dataset=train_dataset, **more)
         shorten_printing(self.callback_handler.callbacks)
+        self._pack_tokens = pack_tokens
         reason = "pack_tokens is 0" if pack_tokens == 0 else unpackable(self, RowsTrainer)
-        self._pack_tokens = 0 if reason else pack_tokens
+        if reason and pack_tokens != 0:
+            self._stop_packing(reason)
         self._why_repeated = reason or hindrance(self)
         self._warns_of_repeats = file.section("warnings").get("rows-repeat") != "ignore"
         self._explained = False
@@ -253,6 +255,8 @@ class FocusTrainer(RowsTrainer):
         """
         folder = get_last_checkpoint(self.args.output_dir) if resume_from_checkpoint is True else resume_from_checkpoint
         self._after = None
+        if self._pack_tokens != 0:  # An earlier evaluation has seen the model before `train` replaced its kernels.
+            self.pack_proof = None
         self._player.evaluations.use(None)  # This training gets a new run.
         Internals(self).buffered_inputs = None
         if folder and self._own_tasks and self.accelerator.is_main_process:

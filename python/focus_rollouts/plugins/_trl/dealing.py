@@ -17,11 +17,11 @@ import torch
 from accelerate.utils import broadcast_object_list, gather_object
 
 from .. import _costs
-from .._passes import Sorted
+from .._passes import CLEARLY_MORE, Sorted
 from .._samples import Sample, blank, with_a_picture
 from .._updates import count_rollouts, deal
 from .internals import Hooked, Internals
-from .packing import bound_to_passes, sorted_by_ids
+from .packing import bound_to_passes, precision, sorted_by_ids
 from .ranks import parts_from_main_process
 from .skipping import may_idle, may_skip, needed
 from .terms import Averaging, Factors, parts_of
@@ -29,6 +29,7 @@ from .terms import Averaging, Factors, parts_of
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
 # Up to so many repeated tokens for each rollout cause no warning, as in the job's warning rows-repeat.
 _FEW_REPEATS = 4096
+_HISTORY = "If the chat template rewrites the history, consider policy.history"
 # The blank sequence has a response of two tokens. TRL's metrics would take a response of one token for a value of the
 # whole sequence, and ignore its mask.
 BLANK = blank(length=2)
@@ -113,21 +114,23 @@ class DealingTrainer(Hooked):
         else:
             of_runs = self._in_turn(samples, runs) if plain else self._in_whole_groups(samples, len(runs))
         computed = list(map(needed, of_runs)) if skips else of_runs
-        if as_in_trl and sum(map(len, computed)) == sum(map(len, of_runs)):
-            return [self._steps_of_trl(own, weight, steps, size) for own in as_in_trl]
         limit = self._pack_tokens or size * max((len(s.prompt) + len(s.response) for s in samples), default=1)
+        # A pack that is cut in two, only so that each step has one, computes its prompt twice. So some steps may get
+        # no pack if sequences were skipped, or if a group is larger than the batch size of a device.
+        fills_steps = [
+            len(kept) == len(together) and not self._gains_from_fewer_packs(kept, limit, length)
+            for together, kept in zip(of_runs, computed, strict=True)
+        ]
+        if as_in_trl and all(fills_steps):
+            return [self._steps_of_trl(own, weight, steps, size) for own in as_in_trl]
         empty = with_a_picture(BLANK, samples)
         # In a batch without folds or trees, all steps make as many forward passes as the fullest step.
         fewest = math.ceil(len(samples) / (ranks * steps * size)) if plain else 1
         plan: list[Steps] = [[] for _ in range(ranks)]
-        for together, kept in zip(of_runs, computed, strict=True):
+        for together, kept, fills in zip(of_runs, computed, fills_steps, strict=True):
             averaging = None if plain else Averaging(together, ranks * length, self.loss_type)
-            keeps_all = len(kept) == len(together)
-            # If sequences were skipped, some steps may get no pack. A pack that is cut in two, only so that each step
-            # has one, would compute its prompt twice.
-            of_ranks = self._packs(together, limit, length) if keeps_all else self._packs(kept, limit, 1)
-            for rank, packs in enumerate(of_ranks):
-                if keeps_all:
+            for rank, packs in enumerate(self._packs(kept, limit, length if fills else 1)):
+                if fills:
                     of_steps = [
                         packs[step::length] or self._by_length(together, rank, step, length, size, fewest, empty)
                         for step in range(length)
@@ -223,16 +226,29 @@ class DealingTrainer(Hooked):
             return [[] for _ in range(ranks)]
         found = sorted_by_ids(rows)
         parts = found.passes(limit, ranks, steps)
-        if not self._cheaper(found, parts, ranks):
+        if not self._prefers(found, parts, ranks):
             parts = []
         if self._warns_of_repeats and self.model.training:
             self._warn_of_repeats(found, found.computed(parts), limit, steps)
         at_once = [[found.rows[part] for part in parts[at : at + ranks]] for at in range(0, len(parts), ranks)]
         return [[_filled(packs[rank], max(map(len, packs))) for packs in at_once] for rank in range(ranks)]
 
+    def _gains_from_fewer_packs(self, rows: list[Sample], limit: int, steps: int) -> bool:
+        """Says whether a pack for each step would compute clearly more tokens than as few packs as the limit allows."""
+        if steps == 1 or self._pack_tokens == 0 or bound_to_passes(self):
+            return False
+        ranks, found = self.accelerator.num_processes, sorted_by_ids(rows)
+        few = found.passes(limit, ranks, 1)
+        if not few or not self._prefers(found, few, ranks):
+            return False
+        return CLEARLY_MORE * found.computed(few) < found.computed(found.passes(limit, ranks, steps))
+
+    def _prefers(self, found: Sorted[Sample], parts: Sequence[slice], ranks: int) -> bool:
+        """Says whether these packs are possible, and estimated to be faster than single sequences."""
+        return not _has_pictures(found.rows) and self._cheaper(found, parts, ranks)
+
     def _cheaper(self, found: Sorted[Sample], parts: Sequence[slice], ranks: int) -> bool:
-        costs = _costs.ON_A_CPU if self.accelerator.device.type == "cpu" else _costs.IN_BLOCKS
-        return found.cheaper(parts, ranks, _costs.Estimate(costs, self.model.config.get_text_config()))
+        return found.cheaper(parts, ranks, _costs.estimate(self.model, self.accelerator.device, precision(self)))
 
     def _warn_of_repeats(self, found: Sorted[Sample], computed: int, limit: int, steps: int) -> None:
         """Warns once if the model computes shared tokens many times despite packing.
@@ -246,12 +262,14 @@ class DealingTrainer(Hooked):
         if computed < 1.5 * fewest or computed - fewest <= _FEW_REPEATS * rollouts:
             return
         ample = found.ample_limit(limit, ranks, steps)
-        if self._cheaper(found, found.passes(ample, ranks, steps), ranks):
+        if self._prefers(found, found.passes(ample, ranks, steps), ranks):
             advice = f"A pack is limited to {limit} tokens: set pack_tokens={ample} if the memory allows it"
-        elif computed >= 3 * fewest:  # The job's warning rows-repeat has the same threshold.
-            advice = "Packs promise no clear gain in time, even with a higher pack_tokens. If the chat template rewrites the history, consider policy.history"
-        else:
+        elif computed < 3 * fewest:  # The job's warning rows-repeat has the same threshold.
             return
+        elif _has_pictures(found.rows):
+            advice = f"It does not pack sequences with images. {_HISTORY}"
+        else:
+            advice = f"Packs promise no clear gain in time, even with a higher pack_tokens. {_HISTORY}"
         self._warns_of_repeats = False
         self._warn(
             "packs-repeat",
@@ -309,7 +327,11 @@ class DealingTrainer(Hooked):
         found = sorted_by_ids(rows)
         parts = [slice(at, at + size) for at in range(0, len(rows), size)]
         fits = self._pack_tokens is None or max(map(found.tokens, parts)) <= self._pack_tokens
-        return [found.rows[part] for part in parts] if fits and self._cheaper(found, parts, 1) else []
+        return [found.rows[part] for part in parts] if fits and self._prefers(found, parts, 1) else []
+
+
+def _has_pictures(rows: Iterable[Sample]) -> bool:
+    return any(row.pictures for row in rows)
 
 
 def _filled(rows: list[Sample], count: int) -> list[Sample]:

@@ -12,7 +12,8 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from ..._models import _pixels
+from ..._models import _pixels, _tree
+from ..._models._proof import Proof
 from ..._rows import _pictures
 from ..._rows._replay import trl_mask
 from .._jobfile import refuse
@@ -28,6 +29,7 @@ from .internals import (
     use_adapter,
 )
 from .packing import Packed
+from .proof import proof_of
 from .settings import parallelism_problems
 from .terms import Terms
 from .width import Forward, Scores, narrowed
@@ -38,12 +40,13 @@ type Tensors = dict[str, Any]
 class RowsTrainer(DealingTrainer):
     """Turns the passes that a rank gets into tensors, and computes TRL's loss over all passes of a step."""
 
+    # The comparison of the first pack that shares tokens with single sequences. It is None until there is such a pack.
+    pack_proof: Proof | None = None
     _check: Check
     _player: Player
     _part: Tensors | None = None  # The inputs of the forward pass that is being computed.
     # Weights the terms of the loss that is being computed. It is None unless the pass has factors.
     _terms: Terms | None = None
-    _told_of_packing = False
 
     def __init__(self, *args: Any, **more: Any) -> None:
         super().__init__(*args, **more)
@@ -51,6 +54,7 @@ class RowsTrainer(DealingTrainer):
         refuse("TRL", parallelism_problems(self.accelerator.parallelism_config))
         # The metrics `seconds/hand_over` of the newest generation. `_deal` adds its own time and then logs them.
         self._hand_over: dict[str, float] = {}
+        self._told: set[str] = set()
 
     def _samples(self, inputs: list[dict[str, object]]) -> list[Sample]:
         """Returns the training sequences for the prompts of all ranks. Only the main process needs to return them."""
@@ -169,12 +173,38 @@ class RowsTrainer(DealingTrainer):
 
         All ranks must call it, but only the main process reads `samples`.
         """
+        random_state = torch.get_rng_state()
         with handing_over(self._hand_over):
             dealt = [list(map(self._inputs, passes)) for passes in self._own_passes(samples, steps, size)]
+        if self._pack_tokens != 0 and self.pack_proof is None:
+            self._prove([part["packed"] for parts in dealt for part in parts if "packed" in part])
+            if self._pack_tokens == 0:
+                torch.set_rng_state(random_state)  # The sequences are shuffled as if there had been no packs.
+                return self._deal(samples, steps, size)
         log = Internals(self).metrics["train" if self.model.training else "eval"]
         for name, seconds in self._hand_over.items():
             log[name].append(seconds)
         return [list(map(self._with_logprobs, parts)) for parts in dealt]
+
+    def _prove(self, packs: Sequence[Packed]) -> None:
+        """Stops packing on all ranks unless the first pack that shares tokens is right."""
+        # The model is judged again, because `train` and callbacks can replace its code, as for use_liger_kernel.
+        if reason := _tree.unsupported(self.model):
+            self._stop_packing(reason)
+            return
+        proof = self.pack_proof = proof_of(self, packs, lambda rows: self._forward(self.model, self._tensors(rows)))
+        if proof and not proof.holds:
+            self._pack_tokens = 0
+            self._warn("packs-off", f"FocusTrainer trains on single sequences, because its first pack is wrong: {proof}")
+
+    def _stop_packing(self, reason: str) -> None:
+        self._pack_tokens = 0
+        self._tell(f"FocusTrainer trains on single sequences, because {reason}.")
+
+    def _tell(self, text: str) -> None:
+        if text not in self._told and self.accelerator.is_main_process:
+            self._told.add(text)
+            print(f"focus: {text}", file=sys.stderr)
 
     def _inputs(self, one: Pass) -> Tensors:
         part = self._packed_pass(one.rows) if one.is_pack else self._pass(one.rows)
@@ -192,12 +222,9 @@ class RowsTrainer(DealingTrainer):
     def _packed_pass(self, rows: Sequence[Sample]) -> Tensors:
         if not any(s.trained for s in rows):
             return self._tensors([BLANK] * len(rows))
-        if not self._told_of_packing and self.accelerator.is_main_process:
-            self._told_of_packing = True
-            print(
-                "focus: FocusTrainer packs sequences with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single sequences and the model's own attention.",
-                file=sys.stderr,
-            )
+        self._tell(
+            "FocusTrainer packs sequences with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single sequences."
+        )
         # Only the pack holds the prompts and sampling masks. As padded tensors for hundreds of sequences, they would
         # take much memory.
         responses = [dataclasses.replace(s, prompt=s.prompt[-1:], kept=None) for s in rows]
@@ -250,10 +277,10 @@ class RowsTrainer(DealingTrainer):
         return {"images": [_pictures.decoded(s.pictures) for s in rows]}
 
     def _logprobs(self, model: torch.nn.Module, part: Tensors) -> torch.Tensor:
+        with torch.no_grad(), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
+            return self._forward(model, part)
+
+    def _forward(self, model: torch.nn.Module, part: Tensors) -> torch.Tensor:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
-        with (
-            torch.no_grad(),
-            self._reading(part),
-            disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs),
-        ):
+        with self._reading(part):
             return Internals(self).logprobs(model, ids, mask, part["completion_ids"].size(1), part)

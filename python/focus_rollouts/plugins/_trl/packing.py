@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import torch
 from accelerate.utils import is_peft_model
+from numpy.typing import NDArray
 
+from ..._models import _tree
 from ..._rows._replay import trl_mask
 from ...packing import pack
-from .. import _tree_attention
 from .._passes import Sorted
 from .._samples import Sample
 from .internals import METHODS_OF_THE_LOSS, Internals
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from trl import GRPOTrainer
 
 _SUMS_OVER_ROWS = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
+_MIXED_PRECISIONS = {"bf16": torch.bfloat16, "fp16": torch.float16, "fp8": torch.bfloat16}
 
 
 def unpackable(trainer: GRPOTrainer, ours: type) -> str:
@@ -53,7 +55,7 @@ def unpackable(trainer: GRPOTrainer, ours: type) -> str:
         or len(devices) > 1
         or getattr(trainer.accelerator.parallelism_config, "non_data_parallel_size", 1) > 1,
     }
-    return _tree_attention.unsupported(_base(model)) or next((text for text, found in problems.items() if found), "")
+    return _tree.unsupported(model) or next((text for text, found in problems.items() if found), "")
 
 
 def bound_to_passes(trainer: GRPOTrainer) -> str:
@@ -76,10 +78,20 @@ def hindrance(trainer: GRPOTrainer) -> str:
     return ""
 
 
+def precision(trainer: GRPOTrainer) -> torch.dtype:
+    """Returns the coarsest type in which the model computes."""
+    mixed = _MIXED_PRECISIONS.get(trainer.accelerator.mixed_precision, torch.float32)
+    return max(mixed, trainer.model.dtype, key=lambda dtype: torch.finfo(dtype).eps)
+
+
+def packed_ids(row: Sample) -> NDArray[np.int32]:
+    """Returns the token ids before the last trained token, which are the ids that `pack` puts into a pack."""
+    trained = np.flatnonzero(row.mask)
+    return row.ids[: len(row.prompt) + trained[-1] if len(trained) else 0]
+
+
 def sorted_by_ids(rows: Sequence[Sample]) -> Sorted[Sample]:
-    """Sorts sequences by their ids before the last trained token, which are the ids that `pack` puts into a pack."""
-    stops = [len(row.prompt) + np.flatnonzero(row.mask)[-1] if row.trained else 0 for row in rows]
-    return Sorted(rows, [row.ids[:stop] for row, stop in zip(rows, stops, strict=True)])
+    return Sorted(rows, list(map(packed_ids, rows)))
 
 
 class Packed:
@@ -87,7 +99,7 @@ class Packed:
 
     def __init__(self, rows: Sequence[Sample]) -> None:
         [self._pack] = pack(map(_as_row, rows))
-        self._count = len(rows)
+        self.rows = rows
         prompts = np.array([len(row.prompt) for row in rows])
         self._columns = self._pack.positions[self._pack.predictors] + 1 - prompts[self._pack.rows]
         self._support = None
@@ -104,11 +116,12 @@ class Packed:
     ) -> tuple[torch.Tensor, torch.Tensor | None]:
         """Returns the logprobs and entropies of the responses, of shape [rows, width]. Tokens that are not trained get 0."""
         base, device = _base(accelerator.unwrap_model(model)), accelerator.device
+        packed = self._pack
+        ids, positions = (torch.as_tensor(x, device=device)[None] for x in (packed.ids, packed.positions))
         predictors, targets, rows, columns = (
-            torch.as_tensor(x, device=device)
-            for x in (self._pack.predictors, self._pack.targets, self._pack.rows, self._columns)
+            torch.as_tensor(x, device=device) for x in (packed.predictors, packed.targets, packed.rows, self._columns)
         )
-        given = _tree_attention.inputs(base, self._pack, device)
+        given = {"input_ids": ids, "position_ids": positions} | _tree.inputs(base, packed.ends)
         if self._support is not None:
             given["support_ids"] = torch.as_tensor(self._support, device=device)[None]
 
@@ -121,7 +134,7 @@ class Packed:
             out = model(**given, shift_labels=targets[None], fused_lm_head=True, output_router_logits=False)
 
         def as_rows(terms: torch.Tensor) -> torch.Tensor:
-            return terms.new_zeros((self._count, width)).index_put((rows, columns), terms[0])
+            return terms.new_zeros((len(self.rows), width)).index_put((rows, columns), terms[0])
 
         return as_rows(out.log_probs), None if out.entropy is None else as_rows(out.entropy)
 
