@@ -4,7 +4,7 @@ import warnings
 from unittest import mock
 
 import torch
-from focus_rollouts.plugins import _tree_attention
+from focus_rollouts._models import _tree
 from focus_rollouts.plugins._passes import Sorted
 from plugged import PluginTest
 from test_trl_plugin import checksums, load
@@ -52,7 +52,10 @@ class CheckTest(PluginTest):
     def test_a_wrong_mask_in_a_pack(self):
         self.enterContext(mock.patch.object(Sorted, "cheaper", return_value=True))
         self.assert_trains(self.trainer())
-        self.enterContext(mock.patch.object(_tree_attention, "_sees", lambda q, k, *_: k <= q))
+        # The comparison with single sequences would notice the fault first, but it sees only the first pack.
+        self.enterContext(mock.patch("focus_rollouts.plugins._trl.loss.proof_of", return_value=None))
+        right = _tree.inputs
+        self.enterContext(mock.patch.object(_tree, "inputs", lambda model, ends: right(model, 0 * ends + len(ends))))
         for sampling in {}, {"temperature": 0.7, "top_p": 0.8, "top_k": 20}:
             self.assert_stops(self.trainer(**sampling), "pack_tokens=0")
 

@@ -1,6 +1,7 @@
 """Packed passes give the loss and the gradient that TRL's own forward pass gives for single rows."""
 
 import contextlib
+import copy
 import dataclasses
 import io
 import random
@@ -13,9 +14,11 @@ from unittest import mock
 import numpy as np
 import test_trl_plugin as plugin
 import torch
+import two_ranks
 from datasets import Dataset
+from focus_rollouts._models import _tree
 from focus_rollouts.named import Sets
-from focus_rollouts.plugins import _costs, _tree_attention
+from focus_rollouts.plugins import _costs
 from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins._passes import Sorted
 from focus_rollouts.plugins._trl.packing import sorted_by_ids
@@ -44,11 +47,20 @@ def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2):
     return rows
 
 
+def without_fixed_costs():
+    """Lets the estimate choose packs even for the tiny models and short rows of tests."""
+    return mock.patch.object(_costs, "ON_A_CPU", dataclasses.replace(_costs.ON_A_CPU, of_a_pack=0, of_a_branch=0))
+
+
+def scoring_as_on_cuda():
+    """Lets TRL's output layer score only the labelled positions. Its kernel stays that of the CPU."""
+    return mock.patch("trl.trainer.utils._use_triton", return_value=True)
+
+
 class Packing(PluginTest):
     def setUp(self):
         super().setUp()
-        self.enterContext(mock.patch("focus_rollouts.plugins._costs._TINY_HIDDEN_SIZE", 0))
-        self.enterContext(mock.patch.object(_tree_attention, "BLOCK", 32))
+        self.enterContext(without_fixed_costs())
 
     def trainer(self, model, pack_tokens=None, peft=None, kind=FocusTrainer, **config):
         usual = plugin.PLAIN_STEP | {
@@ -83,19 +95,27 @@ class Packing(PluginTest):
         return trainer
 
     def train(self, model, rows, whole=False, **config):
-        trainer, tokens = self.trainer(model, **config), []
+        trainer, shapes = self.trainer(model, **config), {True: [], False: []}
         trainer._samples = lambda _: list(rows)
         trainer._whole_rollouts = whole
-        model.get_input_embeddings().register_forward_pre_hook(lambda _, args: tokens.append(args[0].numel()))
+        model.get_input_embeddings().register_forward_pre_hook(
+            lambda module, args: shapes[module.training].append(args[0].shape)
+        )
         before = torch.nn.utils.parameters_to_vector(model.parameters())
         trainer.train()
         change = torch.nn.utils.parameters_to_vector(model.parameters()) - before
+        log = trainer.state.log_history[:-1]
         return types.SimpleNamespace(
-            change=change, tokens=tokens, losses=[line["loss"] for line in trainer.state.log_history[:-1]]
+            change=change,
+            tokens=[shape.numel() for shape in shapes[True]],
+            losses=[line["loss"] for line in log],
+            metrics=[{key: value for key, value in line.items() if "time" not in key and "second" not in key} for line in log],
+            proof=trainer.pack_proof,
+            proof_shapes=shapes[False],
         )
 
     def check(
-        self, kind="qwen3", model=None, rows=None, gain=2, error=1e-4, attention="sdpa", pack_tokens=None, **config
+        self, kind="qwen3", model=None, rows=None, gain=2, error=1e-4, attention="eager", pack_tokens=None, **config
     ):
         model, rows = model or small(kind), rows or rewritten()
         model.config._attn_implementation = attention
@@ -106,37 +126,32 @@ class Packing(PluginTest):
         self.assertGreater(sum(want.tokens), gain * sum(got.tokens))
         self.assertLessEqual(max(got.tokens), pack_tokens or 4 * max(len(row.ids) for row in rows))
         self.assertEqual(model.config._attn_implementation, attention)
+        self.assertTrue(got.proof.holds)
+        return got
 
     def test_every_listed_model_with_its_sliding_window(self):
-        for kind in _tree_attention.MODELS:
+        for kind in _tree.TEXT_MODELS:
             with self.subTest(kind):
                 self.check(kind, gradient_checkpointing=True)
+
+    def test_two_ranks_with_checkpointing_lora_and_linear_attention(self):
+        def train():
+            lora = LoraConfig(target_modules="all-linear", init_lora_weights=False)
+            for kind, peft in ("qwen3", lora), ("qwen3_5_text", None), ("qwen3_5_text", lora):
+                config = {"gradient_checkpointing": True, "per_device_train_batch_size": 2, **two_ranks.CONFIG}
+                self.check(kind, peft=copy.deepcopy(peft), **config)
+
+        two_ranks.run(self.dir, train)
 
     def test_the_activation_checkpointing_of_fsdp(self):
         model = small("qwen3")
         checkpoint_wrapper.apply_activation_checkpointing(model, check_fn=lambda module: hasattr(module, "q_proj"))
         self.check(model=model)
 
-    def test_a_block_that_begins_at_the_last_token_of_a_branch(self):
-        with mock.patch.object(_tree_attention, "BLOCK", 3):
-            self.check()
-
-    def test_cudnn_is_off_forward_and_backward(self):
-        attention, seen = torch.nn.functional.scaled_dot_product_attention, set()
-
-        def watched(*args, **more):
-            seen.add((torch.is_grad_enabled(), torch.backends.cuda.cudnn_sdp_enabled()))
-            return attention(*args, **more)
-
-        with mock.patch("torch.nn.functional.scaled_dot_product_attention", watched):
-            self.train(small("qwen3"), rewritten())
-        self.assertEqual(seen, {(False, False), (True, False)})
-        self.assertTrue(torch.backends.cuda.cudnn_sdp_enabled())
-
     def test_settings(self):
         for config in [
             {"loss_type": "dr_grpo", "pack_tokens": 100, "temperature": 0.7},
-            {"pack_tokens": 100, "attention": "flash_attention_2"},  # it is not installed, so a call would fail
+            {"pack_tokens": 100, "attention": "sdpa"},
             {"bf16": True, "error": 0.05},
             {"steps_per_generation": 4, "num_iterations": 2, "max_steps": 3, "beta": 0.5, "gain": 1.5},
             {
@@ -161,6 +176,8 @@ class Packing(PluginTest):
             )
 
         self.check(rows=list(map(masked, rewritten())))
+        with scoring_as_on_cuda():
+            self.check(rows=list(map(masked, rewritten())))
 
     def test_the_groups_of_a_script(self):
         rows = rewritten(rollouts=8, turns=1)
@@ -174,12 +191,20 @@ class Packing(PluginTest):
             whole=True,
         )
 
+    def test_a_group_shares_its_prompt_though_it_is_larger_than_the_batch_size(self):
+        rows = rewritten(rollouts=16, turns=1, prompt=100)
+        sizes = {"per_device_train_batch_size": 2, "gradient_accumulation_steps": 8}
+        for config in {"whole": True, "loss_type": "grpo", "beta": 0.5}, {"whole": True}, {}:
+            with self.subTest(config):
+                self.assertEqual(len(self.check(rows=rows, gain=5, **sizes, **config).tokens), 2)
+        self.check(rows=rewritten(rollouts=4, turns=4, prompt=100), gain=4, beta=0.5, **sizes)
+
     def test_single_rows_if_a_pack_is_dearer_or_too_large(self):
         for rows, config in (
             (rewritten(rollouts=8, turns=1, prompt=0, reply=20), {}),
             (rewritten(rollouts=8, turns=1), {"whole": True, "pack_tokens": 20}),
         ):
-            with self.subTest(config), mock.patch.object(_tree_attention, "inputs") as packs:
+            with self.subTest(config), mock.patch.object(_tree, "inputs") as packs:
                 self.train(small("qwen3"), rows, **config)
                 packs.assert_not_called()
 
@@ -188,7 +213,7 @@ class Packing(PluginTest):
         for pack_tokens in 0, None:
             trainer, sizes, trained = self.trainer(small("qwen3"), pack_tokens), [], 0
             trainer.accelerator = types.SimpleNamespace(
-                num_processes=3, is_main_process=True, device=torch.device("cpu")
+                num_processes=3, is_main_process=True, device=torch.device("cpu"), mixed_precision="no", distributed_type="FSDP"
             )
             for own in trainer._plan(list(rows), [], 2, 4):
                 steps = [list(map(trainer._inputs, passes)) for passes in own]
@@ -222,8 +247,9 @@ class Packing(PluginTest):
             ("Own overrides _compute_loss", small("llama"), {"kind": Own}),
         ]:
             with self.subTest(text), mock.patch.dict("os.environ"):  # torch_compile sets a variable
-                trainer = self.trainer(model, **config)
-                self.assertIn(text, trainer._why_repeated)
+                with contextlib.redirect_stderr(io.StringIO()) as printed:
+                    trainer = self.trainer(model, **config)
+                self.assertEqual(len(re.findall(f"single sequences, because.*{text}", printed.getvalue())), 1)
                 self.assertEqual(trainer._pack_tokens, 0)
         for wrong in -1, True:
             self.assertRaisesRegex(ValueError, "pack_tokens is", self.trainer, patched, wrong)
@@ -266,8 +292,17 @@ class Packing(PluginTest):
     def test_an_accelerator_packs_only_for_a_clear_gain(self):
         trainer, group = self.trainer(small("llama")), rewritten(rollouts=8, turns=1, prompt=30, reply=30, tasks=1)
         for device, packs in ("cpu", 1), ("cuda", 0):
-            trainer.accelerator = types.SimpleNamespace(device=torch.device(device))
+            trainer.accelerator = types.SimpleNamespace(device=torch.device(device), mixed_precision="no")
             self.assertEqual(len(trainer._packs_of_size(group, 8)), packs)
+
+    def test_an_accelerator_needs_a_higher_gain_without_flash_attention(self):
+        self.enterContext(mock.patch("torch.cuda.get_device_capability", return_value=(9, 0)))
+        for kind, dtype, costs in [
+            ("qwen3", torch.bfloat16, _costs.WITH_FLASH_ATTENTION),
+            ("qwen3", torch.float32, _costs.IN_BLOCKS),
+            ("gpt_oss", torch.bfloat16, _costs.IN_BLOCKS),
+        ]:
+            self.assertEqual(_costs.estimate(small(kind), torch.device("cuda"), dtype).costs, costs)
 
 
 class WithAJob(PluginTest):
@@ -285,7 +320,9 @@ class WithAJob(PluginTest):
 
     def test_a_rewritten_history_is_packed_without_a_warning(self):
         trainer, tokens = self.trainer(max_steps=1, save_strategy="no"), []
-        trainer.model.get_input_embeddings().register_forward_pre_hook(lambda _, args: tokens.append(args[0].numel()))
+        trainer.model.get_input_embeddings().register_forward_pre_hook(
+            lambda module, args: tokens.append(args[0].numel() * module.training)
+        )
         with self.assert_cost_told(0):
             trainer.train()
         self.assertGreater(sum(len(row["token_ids"]) for row in self.rows()), 6 * sum(tokens))
@@ -300,10 +337,6 @@ class WithAJob(PluginTest):
                 self.assertEqual(sum("because loss_type='bnpo'" in str(one.message) for one in caught), reasons)
 
 
-def estimate(costs, hidden_size):
-    return _costs.Estimate(costs, types.SimpleNamespace(hidden_size=hidden_size))
-
-
 class Passes(unittest.TestCase):
     def test_thirty_turns_take_an_eighth_of_the_tokens(self):
         rows = rewritten(rollouts=16, turns=30, reply=38, result=23)
@@ -313,15 +346,15 @@ class Passes(unittest.TestCase):
                 parts = found.passes(size * max(lengths), ranks, 16 // (size * ranks))
                 self.assertLess(8 * sum(map(found.tokens, parts)), sum(lengths))
                 self.assertLess(found.tokens(parts[0]), 1.2 * found.tokens(parts[-1]))
-                self.assertTrue(found.cheaper(parts, ranks, estimate(_costs.WITH_FLASH_ATTENTION, 1024)))
+                self.assertTrue(found.cheaper(parts, ranks, _costs.Estimate(_costs.WITH_FLASH_ATTENTION, 1024)))
 
     def test_on_a_cpu_short_rows_are_packed_unless_the_model_is_tiny(self):
         found = sorted_by_ids(rewritten(rollouts=2, turns=3, reply=10, result=10))
         parts = found.passes(4096, 1, 1)
         self.assertLess(found.computed([]), 512)
-        self.assertTrue(found.cheaper(parts, 1, estimate(_costs.ON_A_CPU, 576)))
-        self.assertFalse(found.cheaper(parts, 1, estimate(_costs.ON_A_CPU, 128)))
-        self.assertFalse(found.cheaper(parts, 1, estimate(_costs.WITH_FLASH_ATTENTION, 576)))
+        self.assertTrue(found.cheaper(parts, 1, _costs.Estimate(_costs.ON_A_CPU, 576)))
+        self.assertFalse(found.cheaper(parts, 1, _costs.Estimate(_costs.ON_A_CPU, 128)))
+        self.assertFalse(found.cheaper(parts, 1, _costs.Estimate(_costs.WITH_FLASH_ATTENTION, 576)))
 
     def test_each_row_is_in_one_pass_and_each_rank_has_equally_many(self):
         for seed in range(100):

@@ -71,7 +71,7 @@ class SkippingTest(PluginTest):
     def setUp(self):
         super().setUp()
         self.enterContext(mock.patch.object(skipping, "_CHECKED_TOKENS", 1))
-        self.enterContext(mock.patch("focus_rollouts.plugins._costs._TINY_HIDDEN_SIZE", 0))
+        self.enterContext(packing.without_fixed_costs())
 
     def trainer(self, model=None, **settings):
         return packing.Packing.trainer(self, model or small("qwen3"), **{"gradient_accumulation_steps": 4} | settings)
@@ -81,7 +81,9 @@ class SkippingTest(PluginTest):
         trainer._samples = lambda _: list(waiting.pop(0))
         trainer._whole_rollouts = whole
         trainer._trains_trees = any(row.weights is not None for row in batches[0])
-        trainer.model.get_input_embeddings().register_forward_pre_hook(lambda _, args: passes.append(args[0]))
+        trainer.model.get_input_embeddings().register_forward_pre_hook(
+            lambda module, args: passes.append(args[0]) if module.training or not trainer.is_in_train else None
+        )
         before = flat(trainer.model.parameters())
         trainer.train()
         return types.SimpleNamespace(

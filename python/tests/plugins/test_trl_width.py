@@ -65,6 +65,8 @@ class WidthTest(PluginTest):
 
     def test_sampling_masks(self) -> None:
         self.check(list(map(with_sampling_mask, folded())), beta=0.5, entropy_coef=0.5)
+        with packing.scoring_as_on_cuda():
+            self.check(list(map(with_sampling_mask, folded())), beta=0.5, entropy_coef=0.5)
 
     def test_a_plain_script_and_neftune_keep_the_width_of_trl(self) -> None:
         self.check(folded(), 38 + 37, whole=True)
