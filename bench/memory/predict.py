@@ -81,7 +81,7 @@ def trl(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: lis
             return [sample(random_ids(prompt, 0), random_ids(n, 1 + i), i) for i, n in enumerate(lengths)]
 
         def _cheaper(self, found: Sorted[Sample], parts: Sequence[slice], ranks: int) -> bool:
-            return found.cheaper(parts, ranks, _costs.Estimate(_costs.WITH_FLASH_ATTENTION, model.config))
+            return found.cheaper(parts, ranks, _costs.Estimate(_costs.WITH_FLASH_ATTENTION, model.config.hidden_size))
 
     with tempfile.TemporaryDirectory() as out:
         script, args = recipe("trl", f"--out={out}", f"--steps={STEPS}", f"--max-tokens={reply}", *flags)

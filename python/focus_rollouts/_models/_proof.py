@@ -16,6 +16,8 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
+from ._tree import plan
+
 _MOST_SEQUENCES = 8
 _MOST_TOKENS = 16384
 # A pack may differ by this many times the noise.
@@ -62,9 +64,8 @@ def chosen(ids: Sequence[NDArray[np.integer]]) -> list[int]:
     """
     ranked = []
     for before, number in itertools.pairwise(sorted(range(len(ids)), key=lambda number: ids[number].tobytes())):
-        common = min(len(ids[before]), len(ids[number]))
-        if common and ids[before][0] == ids[number][0]:
-            branches = not np.array_equal(ids[before][:common], ids[number][:common])
+        if shared := plan.common(ids[before], ids[number]):
+            branches = shared < len(ids[before])
             ranked.append((branches, len(ids[number]), number))
     found = [number for *_, number in sorted(ranked, reverse=True)[:_MOST_SEQUENCES]]
     longest = max((len(ids[number]) for number in found), default=1)

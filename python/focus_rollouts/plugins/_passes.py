@@ -9,6 +9,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
+from .._models._tree import plan
 from ._costs import Estimate
 
 # A choice of packs is good enough if it computes at most this many times the tokens of the best one.
@@ -32,7 +33,7 @@ class Sorted[Row]:
         order = sorted(range(len(rows)), key=lambda number: ids[number].tobytes())
         self.rows = [rows[number] for number in order]
         self._lengths = np.array([len(ids[number]) for number in order], np.int64)
-        self._shared = np.array([0, *(_common(ids[a], ids[b]) for a, b in itertools.pairwise(order))], np.int64)
+        self._shared = np.array([0, *(plan.common(ids[a], ids[b]) for a, b in itertools.pairwise(order))], np.int64)
         self._sums = np.append(0, np.cumsum(self._lengths - self._shared))
         self._trained = np.cumsum([0, *(0 if trained is None else trained[number] for number in order)])
 
@@ -125,8 +126,3 @@ class Sorted[Row]:
     def _halves(self, part: slice) -> tuple[slice, slice]:
         options = [(slice(part.start, at), slice(at, part.stop)) for at in range(part.start + 1, part.stop)]
         return min(options, key=lambda two: max(map(self.tokens, two)) + sum(map(self.tokens, two)))
-
-
-def _common(a: NDArray[np.integer], b: NDArray[np.integer]) -> int:
-    n = min(len(a), len(b))
-    return int(np.append(a[:n] != b[:n], True).argmax())

@@ -20,11 +20,11 @@ import torch
 from datasets import Dataset
 from focus_rollouts import Run, Summarize, trainable, weighted
 from focus_rollouts.context import Turns
-from focus_rollouts.plugins import _tree_attention
 from focus_rollouts.plugins._sampler import logits
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from focus_rollouts.plugins._trl import width
 from focus_rollouts.plugins._trl.loss import RowsTrainer
+from focus_rollouts.plugins._trl.packing import Packed
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig
 from test_loop import loop
@@ -82,7 +82,6 @@ def setUpModule() -> None:
         mock.patch.object(RowsTrainer, "_cheaper", lambda _, found, parts, ranks: bool(parts)),
         # The second device has only this kernel, and the CPU's usual one rounds differently.
         sdpa_kernel(SDPBackend.MATH),
-        mock.patch.object(_tree_attention, "_WITHOUT_CUDNN", [SDPBackend.MATH]),
         warnings.catch_warnings(action="ignore"),
     ):
         unittest.enterModuleContext(context)
@@ -183,8 +182,7 @@ class DevicesTest(unittest.TestCase):
             (packs, TransformersEngine, "_inputs", ".to(self._model.device)", ""),
             (packs, TransformersEngine, "_advance", ", device=logits.device", ""),
             (packs, RowsTrainer, "_tensors", "self.accelerator.device", "'cpu'"),
-            (packs, _tree_attention, "inputs", "positions, device=device", "positions"),
-            (packs, _tree_attention._Blocks, "__init__", "(x, device=device)", "(x)"),
+            (packs, Packed, "scores", "(x, device=device)[None]", "(x)[None]"),
             (single_rows, width, "_moved_sets", ", device=ids.device", ""),
         ]:
             with self.subTest(mix_up[1]), planted(*mix_up), self.assertRaises(pretend.MixedDevices):

@@ -176,7 +176,7 @@ class RowsTrainer(DealingTrainer):
         random_state = torch.get_rng_state()
         with handing_over(self._hand_over):
             dealt = [list(map(self._inputs, passes)) for passes in self._own_passes(samples, steps, size)]
-        if self._pack_tokens != 0 and self.pack_proof is None:
+        if self._pack_tokens != 0:
             self._prove([part["packed"] for parts in dealt for part in parts if "packed" in part])
             if self._pack_tokens == 0:
                 torch.set_rng_state(random_state)  # The sequences are shuffled as if there had been no packs.
@@ -188,9 +188,10 @@ class RowsTrainer(DealingTrainer):
 
     def _prove(self, packs: Sequence[Packed]) -> None:
         """Stops packing on all ranks unless the first pack that shares tokens is right."""
-        # The model is judged again, because `train` and callbacks can replace its code, as for use_liger_kernel.
+        # The model is judged again, because transformers replaces its code later, for use_liger_kernel and use_kernels.
         if reason := _tree.unsupported(self.model):
             self._stop_packing(reason)
+        if reason or self.pack_proof:
             return
         proof = self.pack_proof = proof_of(self, packs, lambda rows: self._forward(self.model, self._tensors(rows)))
         if proof and not proof.holds:
