@@ -77,6 +77,7 @@ class ProofTest(PluginTest):
 
     def test_right_packs_hold_in_16_bits_with_experts_and_few_tokens(self):
         trainer = self.trainer(small("qwen3_moe", "sdpa").bfloat16(), bf16=True, per_device_train_batch_size=2)
+        trainer._cheaper = lambda *_: True
         for prompt, reply in itertools.product(range(20, 25), (2, 40)):
             trainer.pack_proof = None
             trainer._deal(rewritten(turns=2, prompt=prompt, reply=reply), 1, 2)
