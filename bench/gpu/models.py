@@ -40,7 +40,7 @@ KINDS: dict[str, tuple[str, dict[str, Any]]] = {
     "window": ("Gemma3-1B", {"num_hidden_layers": 6}),
     "linear": ("Qwen3.5-0.8B", {"num_hidden_layers": 4}),
 }
-_TINY = _shape("", 1024, 2, 64, 128, 2, 1, 32)
+_TINY = _shape("", 1024, 2, 64, 128, 2, 1, 32, initializer_range=0.1)  # so that the layers matter
 _TINY_OF_TYPE: dict[str, dict[str, Any]] = {
     "qwen3_moe": {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 32},
     "gemma3_text": {"sliding_window": 16, "layer_types": ["sliding_attention", "full_attention"]},

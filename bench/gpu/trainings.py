@@ -1,6 +1,7 @@
 """Short trainings with `FocusTrainer`: the README's, and two steps with a fold and a tree for each usual set-up."""
 
 import contextlib
+import dataclasses
 import math
 import runpy
 import shutil
@@ -21,6 +22,7 @@ from trl import GRPOConfig
 
 UNTRAINED = 0.69  # the success of the README's model before its training
 STEPS = 2
+ROOTS = 2
 
 
 class Chat:
@@ -34,6 +36,13 @@ class Chat:
         self.hash = zlib.crc32(reply.encode(), self.hash)
         is_done = self.turns == 3
         return self.answer, is_done * self.hash / 2**32, is_done
+
+
+class Packing(FocusTrainer):
+    """Packs wherever it can, even if single sequences are estimated to be faster."""
+
+    def _cheaper(self, *_: object) -> bool:
+        return True
 
 
 @contextlib.contextmanager
@@ -112,23 +121,36 @@ def two_steps(trial: Trial, kind: str, precision: str) -> None:
         from peft import LoraConfig
 
         adapter = LoraConfig(r=8, target_modules="all-linear", task_type="CAUSAL_LM")
-    trainer = FocusTrainer(
+    trainer = Packing(
         str(models.write(trial, name, mean_tokens=reply, **changes)),
         args=arguments(trial, precision),
         train_dataset=Dataset.from_list(tasks),
         peft_config=adapter,
         job={"env": Chat, "agent": {"max_tokens": reply}},
         context=context.Summarize(trigger=context.Turns(2), max_reply_tokens=reply),
-        search={"kind": "pairs", "roots": 2},
+        search={"kind": "pairs", "roots": ROOTS, "steps": 1},
     )
+    if scaler := trainer.accelerator.scaler:
+        # The scale of the loss usually starts too high, and the first steps are skipped while it falls.
+        scaler.load_state_dict(scaler.state_dict() | {"scale": 256.0})
     tokens = count_tokens(trainer)
     with drift_shown(trial):
         trainer.train()
+    trial.note(model=name)
+    judge(trial, trainer, [unpacked / packed if packed else 1 for packed, unpacked in tokens])
+
+
+def judge(trial: Trial, trainer: FocusTrainer, ratios: list[float]) -> None:
+    """ratios: the token ratio of each step."""
     steps = [line for line in trainer.state.log_history if "grad_norm" in line]
     norms = [step["grad_norm"] for step in steps]
-    ratios = [unpacked / packed if packed else 1 for packed, unpacked in tokens]
-    trial.note(model=name, grad_norms=norms, token_ratios=ratios, last_step=steps[-1])
+    proof = trainer.pack_proof
+    trial.note(grad_norms=norms, token_ratios=ratios, proof=proof and dataclasses.asdict(proof), last_step=steps[-1])
     trial.show(f"token ratio {ratios[-1]:.2f}, gradient norm {norms[-1]:.2g}")
-    # The trainer proves its first pack. After a failed proof, the second step would have no pack.
+    has_both = any(
+        step["focus/folds/count"] and step["focus/rollouts"] > ROOTS * step["focus/groups"] for step in steps
+    )
+    trial.require(has_both, "no step has both a fold and a branch")
+    trial.require(proof and proof.holds, f"the trainer has not proven its packs: {proof or 'it has made none'}")
     trial.require(min(ratios) > 1, "a step has shared no tokens: see the log")
     trial.require(all(0 < norm < math.inf for norm in norms), f"the norms of the gradients are {norms}")

@@ -66,7 +66,9 @@ class Trial:
         """Adds a ratio of times to the table, and marks it as met or missed. With tiny shapes it is not judged."""
         met = value <= limit if bound == "at most" else value >= limit
         verdict = "not judged" if self.size == "tiny" else "met" if met else "missed"
-        self._runner.send(("floors", {"what": what, "value": value, "bound": bound, "limit": limit, "verdict": verdict}))
+        self._runner.send(
+            ("floors", {"what": what, "value": value, "bound": bound, "limit": limit, "verdict": verdict})
+        )
 
     def require(self, holds: object, otherwise: str) -> None:
         """Fails the check unless the condition holds. The check goes on, so that its other figures are kept."""
