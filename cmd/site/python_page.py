@@ -177,9 +177,16 @@ def arguments(thing: griffe.Object) -> Iterator[str]:
         yield f"{stars}{one.name}: {one.annotation}{default}"
 
 
+def value(thing: griffe.Attribute) -> object:
+    """Returns the value of an attribute. If that is a constant of a private module, it returns the constant's value."""
+    if isinstance(thing.value, griffe.ExprAttribute) and str(thing.value).startswith("_"):
+        return thing.modules_collection[thing.value.canonical_path].value
+    return thing.value
+
+
 def declaration(thing: griffe.Object) -> str:
     if isinstance(thing, griffe.Attribute):
-        return f"{thing.name}: {thing.annotation}" if thing.value is None else f"{thing.name} = {thing.value}"
+        return f"{thing.name}: {thing.annotation}" if thing.value is None else f"{thing.name} = {value(thing)}"
     if isinstance(thing, griffe.Class) and not parameters(thing):
         bases = ", ".join(str(base) for base in thing.bases if not str(base).startswith("_") and str(base) != "ABC")
         return f"class {thing.name}({bases})" if bases else f"class {thing.name}"

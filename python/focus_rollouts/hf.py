@@ -1,4 +1,4 @@
-"""Computes the logprobs of a `Pack` with an unchanged model of transformers. It needs torch."""
+"""Computes the logprobs of a `Pack` with an unchanged model of transformers. It needs torch and transformers."""
 
 from __future__ import annotations
 
@@ -9,54 +9,21 @@ import torch
 from numpy.typing import NDArray
 from torch.utils.checkpoint import checkpoint
 
-from ._models import _attention, _head, _pixels
+from ._models import _attention, _head, _pixels, _tree
 from .named import _joined
 from .packing import Pack
 from .row import Row
 
 if TYPE_CHECKING:
-    from transformers import PreTrainedConfig, PreTrainedModel, ProcessorMixin
+    from transformers import PreTrainedModel, ProcessorMixin
 
-MODELS = (
-    "gemma2",
-    "gemma3_text",
-    "gpt_oss",
-    "granite",
-    "llama",
-    "mistral",
-    "mixtral",
-    "olmo2",
-    "phi3",
-    "qwen2",
-    "qwen3",
-    "qwen3_moe",
-    "smollm3",
-)
-"""The model types for which a test shows that a mask and positions alone say what a token sees."""
-
-# The same for models with pictures. These give a token three positions: in time, height and width.
-_MROPE_MODELS = ("qwen2_5_vl", "qwen3_vl", "qwen3_vl_moe")
-# These hand the mask and the positions to a text model, which can be of any type.
-_WRAPPER_MODELS = ("idefics3",)
+MODELS = _tree.TEXT_MODELS
+"""The types of text models that can read a pack with branches. A test compares each with single sequences."""
 
 
 def unpackable(model: torch.nn.Module) -> str:
     """Returns the reason why `model` cannot be given a pack with branches, or "" if it can."""
-    whole = _unwrapped(model).config
-    config = whole.get_text_config()
-    kind = config.model_type if whole.model_type in _WRAPPER_MODELS else whole.model_type
-    if kind not in MODELS + _MROPE_MODELS:
-        return f"the model type {kind} is not known to keep branches apart"
-    if _attention.of(config) not in ("eager", "sdpa", "flex_attention"):
-        return f"{_attention.of(config)} takes no mask of a tree, unlike sdpa and flex_attention"
-    return _rope_problem(config)
-
-
-def _rope_problem(config: PreTrainedConfig) -> str:
-    rope = getattr(config, "rope_scaling", None) or {}  # Gemma 3 has one for each kind of layer
-    if any(isinstance(one, dict) and one.get("rope_type") in ("dynamic", "longrope") for one in (rope, *rope.values())):
-        return "the model's rotary embedding depends on the length of the input"
-    return ""
+    return _tree.obstacle(model)
 
 
 def inputs(processor: Any, row: Row | Pack) -> dict[str, torch.Tensor]:
@@ -128,9 +95,10 @@ def picked(packs: list[Pack], table: torch.Tensor, at: torch.Tensor) -> torch.Te
 
 def _logits(model: torch.nn.Module, packed: Pack, processor: ProcessorMixin | None, keep: torch.Tensor) -> Any:
     inner = _unwrapped(model)
-    masks = _masks(inner, packed)
+    tree = _branches(inner, packed)
     given = {name: tensor.to(inner.device) for name, tensor in _positioned(inner, packed, processor).items()}
-    return model(**given, attention_mask=masks, logits_to_keep=keep, use_cache=False).logits.squeeze(0)
+    with _attention.pass_without_cudnn(model):
+        return model(**given, **tree, logits_to_keep=keep, use_cache=False).logits.squeeze(0)
 
 
 def _temperatures(packed: Pack, given: float | None) -> torch.Tensor:
@@ -205,11 +173,6 @@ def _unwrapped(model: torch.nn.Module) -> Any:
     return getattr(model, "module", model)
 
 
-def _setting(config: PreTrainedConfig, key: str) -> Any:
-    """Returns None for a key that the architecture ignores. A config keeps every key of its file."""
-    return getattr(config, key) if hasattr(type(config)(), key) else None
-
-
 def _has_branches(packed: Pack) -> bool:
     return bool(np.any(packed.ends != len(packed.ids)))
 
@@ -226,7 +189,7 @@ def _positioned(model: PreTrainedModel, packed: Pack, processor: ProcessorMixin 
     given = inputs(processor, packed)
     if not _has_branches(packed):  # every model knows the positions of one sequence
         return given
-    if model.config.model_type in _MROPE_MODELS:
+    if model.config.model_type in _tree.MROPE_MODELS:
         return given | {"position_ids": _mrope_positions(model, packed, given)}
     return given | flat
 
@@ -244,23 +207,10 @@ def _mrope_positions(model: PreTrainedModel, packed: Pack, given: dict[str, torc
     return positions
 
 
-def _masks(model: PreTrainedModel, packed: Pack) -> Any:
+def _branches(model: torch.nn.Module, packed: Pack) -> dict[str, Any]:
+    """Returns the keywords that keep the branches of a pack apart."""
     if not _has_branches(packed):
-        return None
+        return {}
     if reason := unpackable(model):
         raise ValueError(f"{reason}: use pack(rows, max_tokens=1), whose packs have no branches")
-    # transformers does not apply its sliding window to a mask that it is given.
-    config = model.config.get_text_config()
-    window = _setting(config, "sliding_window")
-    if kinds := _setting(config, "layer_types"):
-        masks = {kind: _mask(model, packed, window if kind == "sliding_attention" else None) for kind in set(kinds)}
-        return masks if len(masks) > 1 else masks[kinds[0]]
-    return _mask(model, packed, window)
-
-
-def _mask(model: PreTrainedModel, packed: Pack, window: int | None) -> Any:
-    if _attention.of(model.config.get_text_config()) == "flex_attention":
-        return packed.block_mask(model.device, window)
-    # Eager attention adds the mask to its scores, so booleans would hide nothing.
-    sees = torch.as_tensor(packed.mask(window), device=model.device)
-    return torch.full_like(sees, torch.finfo(model.dtype).min, dtype=model.dtype).masked_fill_(sees, 0)[None, None]
+    return _tree.inputs(model, packed.ends)

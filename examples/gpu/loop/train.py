@@ -30,7 +30,6 @@ MAX_RATIO = 2.0  # the limit of truncated importance sampling
 
 
 def main(args: argparse.Namespace) -> None:
-    torch.backends.cuda.enable_cudnn_sdp(False)  # vLLM avoids this attention kernel too (platforms/cuda.py of 0.32.0)
     model = load(args.model).to(args.device)
     if reason := hf.unpackable(model):
         print(f"rows are not packed, so each takes its own forward pass: {reason}", flush=True)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator
+import functools
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
 import torch
@@ -12,6 +13,7 @@ if TYPE_CHECKING:
     from transformers import PreTrainedConfig
 
 SETTING = "_attn_implementation"
+_CHECKPOINTS = ("_gradient_checkpointing_func", "checkpoint_fn")  # where transformers and FSDP keep that function
 
 
 def of(config: PreTrainedConfig) -> str:
@@ -40,17 +42,27 @@ def without_cudnn() -> Iterator[None]:
         torch.backends.cuda.enable_cudnn_sdp(usual)
 
 
-def backward_without_cudnn(result: torch.Tensor) -> torch.Tensor:
-    """Returns `result`, and runs the rest of each backward pass that reaches it `without_cudnn`.
+@contextlib.contextmanager
+def pass_without_cudnn(model: torch.nn.Module) -> Iterator[None]:
+    """Is `without_cudnn` for a forward pass with gradients, and for what its checkpoints repeat in the backward pass.
 
-    A checkpoint repeats its forward pass there, and fails if it gets another kernel than the first time.
+    A checkpoint fails if it gets another kernel than the first time. The gradient of attention uses the first kernel.
     """
+    found = [(vars(part), name) for part in model.modules() for name in _CHECKPOINTS if name in vars(part)]
+    usual = [attributes[name] for attributes, name in found]
+    try:
+        for attributes, name in found:
+            attributes[name] = functools.partial(_checkpoint, attributes[name])
+        with without_cudnn():
+            yield
+    finally:
+        for (attributes, name), checkpoint in zip(found, usual, strict=True):
+            attributes[name] = checkpoint
 
-    def switch_off(_: torch.Tensor) -> None:
-        if torch.backends.cuda.cudnn_sdp_enabled():
-            torch.backends.cuda.enable_cudnn_sdp(False)
-            torch.autograd.Variable._execution_engine.queue_callback(lambda: torch.backends.cuda.enable_cudnn_sdp(True))
 
-    if result.requires_grad:
-        result.register_hook(switch_off)
-    return result
+def _checkpoint(usual: Callable[..., object], function: Callable[..., object], *args: object, **more: object) -> object:
+    def repeatable(*given: object, **named: object) -> object:
+        with without_cudnn():
+            return function(*given, **named)
+
+    return usual(repeatable, *args, **more)

@@ -98,6 +98,8 @@ def compare(args: argparse.Namespace) -> None:
         f"Gradients of {sketcher.parameters:,} of {sketcher.model.num_parameters():,} parameters. The runs are in {args.out}.",
         flush=True,
     )
+    if sketcher.unpackable:
+        print(f"Each training sequence takes its own forward pass, because {sketcher.unpackable}.", flush=True)
     credits = list(dict.fromkeys(["default", *args.credit]))
     # The small runs come first, to show a mistake early.
     groups = player.versions(GROUP, credits, args.draws)

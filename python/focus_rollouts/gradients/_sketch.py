@@ -42,7 +42,8 @@ class Sketcher:
         has_vision = getattr(AutoConfig.from_pretrained(name), "vision_config", None) is not None
         kind = AutoModelForImageTextToText if has_vision else AutoModelForCausalLM
         self.model = kind.from_pretrained(name, dtype=torch.float32 if device == "cpu" else "auto").to(device)
-        self.max_tokens = 1 if hf.unpackable(self.model) else max_tokens
+        self.unpackable = hf.unpackable(self.model)
+        self.max_tokens = 1 if self.unpackable else max_tokens
         self.layers = layers if layers is not None else 2 if self.model.num_parameters() > LARGE else 0
         if self.layers:
             lists = [module for module in self.model.get_decoder().modules() if isinstance(module, torch.nn.ModuleList)]

@@ -17,6 +17,15 @@ from test_packing import random_rows
 from torch.nn.attention.flex_attention import create_block_mask, flex_attention
 from transformers import AutoConfig, AutoModelForCausalLM, LlamaForCausalLM
 
+LINEAR = {
+    "layer_types": ["linear_attention", "full_attention"],
+    "linear_key_head_dim": 4,
+    "linear_value_head_dim": 4,
+    "linear_num_key_heads": 2,
+    "linear_num_value_heads": 4,
+    "num_experts_per_tok": 2,
+}
+
 
 def small(kind, attention="eager", **changes):
     torch.manual_seed(1)
@@ -40,7 +49,12 @@ def small(kind, attention="eager", **changes):
         "use_sliding_window": True,
         "layer_types": ["sliding_attention", "full_attention"],
         "num_local_experts": 8,
+        "num_experts": 8,
+        "n_routed_experts": 8,
+        "shared_expert_intermediate_size": 16,
     }
+    if hasattr(usual, "linear_num_key_heads"):
+        optional |= LINEAR
     sizes |= {key: value for key, value in optional.items() if hasattr(usual, key) and kind in hf.MODELS}
     return AutoModelForCausalLM.from_config(
         AutoConfig.for_model(kind, **sizes | changes), attn_implementation=attention
@@ -73,19 +87,9 @@ class Chunks(unittest.TestCase):
 
     def test_every_listed_model_with_its_scale_or_cap(self):
         with_pictures = {"idefics3", "qwen2_5_vl", "qwen3_vl", "qwen3_vl_moe", "qwen3_5", "qwen3_5_moe"}
-        experts = {"num_experts": 4, "num_experts_per_tok": 2}
-        linear = {
-            "layer_types": ["linear_attention", "full_attention"],
-            "linear_key_head_dim": 4,
-            "linear_value_head_dim": 4,
-        }
         changes = {
             "gemma4_text": {"vocab_size_per_layer_input": 260, "hidden_size_per_layer_input": 4, "global_head_dim": 16},
-            "glm4_moe": {"n_routed_experts": 8},
             "granitemoehybrid": {"layer_types": ["attention"] * 2, "shared_intermediate_size": 16, "mamba_n_heads": 8},
-            "qwen3_5_moe_text": linear | experts,
-            "qwen3_5_text": linear,
-            "qwen3_next": linear | experts,
         }
         for kind in sorted({*_head.PLAIN, *_head.CAPPED, *_head.SCALED} - with_pictures):
             with self.subTest(kind):
@@ -153,11 +157,15 @@ class Models(unittest.TestCase):
                 want = ((judge or model)(ids[None], use_cache=False).logits[0] / 0.7).log_softmax(-1)[at - 1, ids[at]]
                 torch.testing.assert_close(got[packed.rows == i], want, atol=1e-4, rtol=0)
 
-    def test_every_listed_model_with_its_sliding_window(self):
-        for kind in hf.MODELS:
-            with self.subTest(kind):
-                self.check(small(kind))
+    def test_a_model_with_sdpa(self):
         self.check(small("qwen3", "sdpa"))
+
+    def test_dropout_is_off_in_evaluation_and_on_in_training(self):
+        [packed] = pack(random_rows(2))
+        for kind in "llama", "gemma2":
+            model = small(kind, attention_dropout=0.5)
+            self.check(model)
+            self.assertFalse(torch.allclose(hf.logprobs(model, packed), hf.logprobs(model.train(), packed)))
 
     def test_keys_of_the_config_that_the_model_ignores(self):
         self.check(small("llama", sliding_window=4))
@@ -178,8 +186,7 @@ class Models(unittest.TestCase):
         self.assertIn("length", hf.unpackable(small("gemma3_text", rope_scaling=rope)))
 
     def test_a_model_with_flex_attention(self):
-        with torch.compiler.set_stance("force_eager"):
-            self.check(small("qwen3", "flex_attention"), judge=small("qwen3"))
+        self.check(small("qwen3", "flex_attention"), judge=small("qwen3"))
 
     def test_blocks_between_branches_are_skipped(self):
         [packed] = pack(random_rows(1, count=6, longest=300))

@@ -11,7 +11,7 @@ import numpy
 import torch
 import transformers as tf
 from focus_rollouts import Run, hf, pack
-from focus_rollouts._models import _head
+from focus_rollouts._models import _head, _tree
 from PIL import Image
 from plugged import MODEL
 
@@ -63,14 +63,16 @@ def qwen(kind):
         text |= {"head_dim": 16}
         eyes |= {"num_position_embeddings": 16, "deepstack_visual_indexes": [0]}
         processor, video = tf.Qwen3VLProcessor, tf.Qwen3VLVideoProcessor
-    if kind == "qwen3_vl_moe":
+    if kind.endswith("moe"):
         text |= {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 16}
-    if kind == "qwen3_5":
+    if kind.startswith("qwen3_5"):
         text |= {
             "head_dim": 64,
             "layer_types": ["linear_attention", "full_attention"],
             "linear_num_key_heads": 1,
             "linear_num_value_heads": 1,
+            "linear_key_head_dim": 8,
+            "linear_value_head_dim": 8,
         }
     scaling = tf.Qwen2VLImageProcessor(patch_size=8, size={"shortest_edge": 256, "longest_edge": 4096})
     config = tf.AutoConfig.for_model(kind, text_config=text, vision_config=eyes, **ids)
@@ -169,6 +171,7 @@ class PackedPictures(unittest.TestCase):
             (want[0] - want[4]).abs().max(), 0.01, "the model does not tell two pictures of one size apart"
         )
         gradient = self.gradient(loss)
+        self.assertLess(len(pack(rows)[0].ids), 0.8 * sum(len(one.ids) for one in pack(rows, 1)), "nothing is shared")
         for limit in limits:
             loss = 0
             for packed in pickle.loads(pickle.dumps(pack(rows, limit))):
@@ -179,18 +182,12 @@ class PackedPictures(unittest.TestCase):
             self.assertLess((self.gradient(loss) - gradient).norm() / gradient.norm(), 1e-4)
 
     def test_logprobs_and_gradient_of_a_tree(self):
-        for kind in hf._MROPE_MODELS + hf._WRAPPER_MODELS:
+        for kind in _tree.MROPE_MODELS + _tree.WRAPPER_MODELS:
             with self.subTest(kind):
                 self.load(kind)
                 self.check(None, 1)
         self.load("qwen3_vl", "sdpa")
         self.check(None, 60)
-
-    def test_a_model_with_linear_attention_gets_no_branches(self):
-        self.load("qwen3_5")
-        with self.assertRaisesRegex(ValueError, "qwen3_5.*max_tokens=1"):
-            self.check(None)
-        self.check(1)
 
     def test_a_tree_without_pictures_needs_no_processor(self):
         self.load("qwen3_vl")

@@ -19,6 +19,7 @@ import runs
 import torch
 from datasets import Dataset
 from focus_rollouts import Run, Summarize, trainable, weighted
+from focus_rollouts._models._tree import twin
 from focus_rollouts.context import Turns
 from focus_rollouts.plugins._sampler import logits
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
@@ -183,6 +184,8 @@ class DevicesTest(unittest.TestCase):
             (packs, TransformersEngine, "_advance", ", device=logits.device", ""),
             (packs, RowsTrainer, "_tensors", "self.accelerator.device", "'cpu'"),
             (packs, Packed, "scores", "(x, device=device)[None]", "(x)[None]"),
+            (packs, twin, "_runs", "on_device(call.keys, device)", "torch.as_tensor(call.keys)"),
+            (packs, twin, "_masks", "_ALIGNMENT, dtype=dtype, device=device", "_ALIGNMENT, dtype=dtype"),
             (single_rows, width, "_moved_sets", ", device=ids.device", ""),
         ]:
             with self.subTest(mix_up[1]), planted(*mix_up), self.assertRaises(pretend.MixedDevices):

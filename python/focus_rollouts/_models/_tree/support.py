@@ -6,6 +6,7 @@ import inspect
 from typing import Any
 
 import torch
+from transformers import PreTrainedConfig
 
 from . import parts
 
@@ -47,6 +48,11 @@ def obstacle(model: torch.nn.Module) -> str:
         return "the model's code is not that of transformers"
     if getattr(config, "use_bidirectional_attention", False) or not getattr(config, "is_causal", True):
         return "the model's attention is not causal"
+    return rope_problem(config)
+
+
+def rope_problem(config: PreTrainedConfig) -> str:
+    """Returns why a token's key depends on the tokens after it, or "" if it does not."""
     rope = getattr(config, "rope_scaling", None) or {}  # Gemma 3 has one for each kind of layer
     if any(isinstance(one, dict) and one.get("rope_type") in ("dynamic", "longrope") for one in (rope, *rope.values())):
         return "the model's rotary embedding depends on the length of the input"

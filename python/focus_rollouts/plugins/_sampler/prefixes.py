@@ -21,7 +21,7 @@ from accelerate.utils import is_peft_model
 from transformers import DynamicCache, DynamicLayer
 from transformers.cache_utils import DynamicSlidingWindowLayer
 
-from ... import hf
+from ..._models import _tree
 from . import stems
 from .cache import empty_cache
 from .stems import Ids
@@ -42,7 +42,7 @@ def can_share(model: PreTrainedModel | PeftModel) -> bool:
         and all(type(layer) in (DynamicLayer, DynamicSlidingWindowLayer) for layer in DynamicCache(config=base.config).layers)
         and not getattr(base.config, "use_bidirectional_attention", False)
         and getattr(base.config, "is_causal", True)
-        and not hf._rope_problem(base.config)
+        and not _tree.rope_problem(base.config)
         and all(map(_is_plain_lora, adapters))
     )
 
