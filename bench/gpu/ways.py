@@ -105,7 +105,9 @@ def _end_to_end(packs: list[Pack]) -> Pack:
 def _attend(starts: torch.Tensor, longest: int, _: object, *states: Any, scaling: float, **__: object) -> Any:
     query, key, value = (state[0].transpose(0, 1) for state in states[:3])
     if query.is_cuda:
-        return varlen_attn(query, key, value, starts, starts, longest, longest, scale=scaling, **_CAUSAL)[None], None
+        # With one tensor for both bounds, newer versions of torch would choose cuDNN.
+        out = varlen_attn(query, key, value, starts, starts[:], longest, longest, scale=scaling, **_CAUSAL)
+        return out[None], None
     # A CPU has no such kernel.
     attend = functools.partial(torch.nn.functional.scaled_dot_product_attention, is_causal=True, enable_gqa=True)
     parts = zip(*(state.split(starts.diff().tolist(), 2) for state in states[:3]), strict=True)
