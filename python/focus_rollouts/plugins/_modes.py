@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
 
+import torch
 from transformers import GenerationConfig
-
-if TYPE_CHECKING:
-    import torch
 
 
 def evaluating(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
@@ -18,6 +15,15 @@ def evaluating(model: torch.nn.Module) -> contextlib.AbstractContextManager[None
     That switches off dropout, and also gradient checkpointing, which would make the layers ignore their cache.
     """
     return _replaced([module for module in model.modules() if module.training], "training", False)
+
+
+def casting_once(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
+    """Lets autocast keep its copies of frozen weights too, within a block that computes no gradients.
+
+    It keeps only those of weights that require a gradient, and casts the others again in each pass.
+    """
+    frozen = [weight for weight in model.parameters() if weight.dtype == torch.float32 and not weight.requires_grad]
+    return _replaced(frozen, "requires_grad", True)
 
 
 def without_sampling_defaults(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
@@ -30,12 +36,12 @@ def without_sampling_defaults(model: torch.nn.Module) -> contextlib.AbstractCont
 
 
 @contextlib.contextmanager
-def _replaced(modules: Sequence[torch.nn.Module], name: str, value: object) -> Iterator[None]:
-    before = [getattr(module, name) for module in modules]
+def _replaced(owners: Sequence[object], name: str, value: object) -> Iterator[None]:
+    before = [getattr(owner, name) for owner in owners]
     try:
-        for module in modules:
-            setattr(module, name, value)
+        for owner in owners:
+            setattr(owner, name, value)
         yield
     finally:
-        for module, own in zip(modules, before, strict=True):
-            setattr(module, name, own)
+        for owner, own in zip(owners, before, strict=True):
+            setattr(owner, name, own)

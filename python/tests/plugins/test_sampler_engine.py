@@ -9,7 +9,7 @@ from unittest import mock
 
 import numpy
 import torch
-from focus_rollouts.plugins._sampler import transformers
+from focus_rollouts.plugins._sampler import decoding, loops
 from focus_rollouts.plugins._sampler.logits import sampled
 from focus_rollouts.plugins._sampler.requests import Distribution, Queue, Request
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
@@ -141,6 +141,23 @@ class EngineTest(unittest.TestCase):
         for (first, second), count in pairs.items():
             self.assertAlmostEqual(count / len(asked), (chances[first] * chances[second]).item(), delta=0.025)
 
+    def test_a_draw_is_where_the_exact_sum_reaches_its_number(self):
+        logits = 4 * torch.randn(151936, generator=torch.Generator().manual_seed(0))
+        logits[1000:3000] = -torch.inf
+        sums = logits.double().softmax(-1).cumsum(-1)
+        asked = [Request([1], 1, seed) for seed in range(40)]
+        for request, draw in zip(asked, [0, 1 - 2**-53, *(request.next_draw() for request in asked[2:])]):
+            request.next_draw = lambda draw=draw: draw
+        for request, token in zip(asked, sampled(logits.expand(len(asked), -1), asked, masks=False)):
+            self.assertLess(request.next_draw(), sums[token.id] + 1e-6)
+            self.assertGreater(request.next_draw(), sums[token.id] - numpy.exp(token.logprob) - 1e-6)
+
+    def test_a_sampling_mask_has_all_ties(self):
+        logits = torch.zeros(2, 300)
+        logits[1, :3] = 1
+        asked = [Request([1], 1, seed, Distribution(top_k=2), top=1) for seed in range(2)]
+        self.assertEqual([token.kept for token in sampled(logits, asked, masks=True)], [list(range(300)), [0, 1, 2]])
+
     def test_each_request_has_the_truncation_of_generate(self):
         model = made().eval()
         kinds = [
@@ -186,17 +203,31 @@ class EngineTest(unittest.TestCase):
         shapes = shapes_of(model)
         asked[2].stop_ids = range(2048)
         answer(model, asked)
-        self.assertEqual(shapes, [(4, 12)] + [(4, 1)] * 5)
+        self.assertEqual([shape for shape in shapes if shape[1] > 1], [(3, 11)])
+        self.assertEqual(len(shapes), 1 + 6)
+
+    def test_rows_that_have_ended_leave_the_batch(self):
+        self.enterContext(mock.patch.object(loops, "_RESTART_AFTER", 0))
+        for model in made(), made("mamba", **SMALL):
+            asked = [Request([5, 6 + seed], length, seed) for seed, length in enumerate([2, 2, 2, 60, 2, 2, 20, 2])]
+            shapes = shapes_of(model)
+            answer(model, asked)
+            self.assertLess(sum(rows for rows, _ in shapes), 1.6 * sum(request.max_tokens for request in asked))
+            self.assert_logprobs(model, asked)
 
     def test_a_late_request_joins_the_batch(self):
-        model, queue, asked = made(), Queue(), requests()[1:3]
-        want = answer(model, requests()[1:3])
-        shapes = shapes_of(model)
-        model.register_forward_hook(lambda *_: queue.add(asked[1]) if len(shapes) == 2 else None)
-        with mock.patch.object(transformers, "_RESTART_AFTER", 0):
+        self.enterContext(mock.patch.object(loops, "_RESTART_AFTER", 0))
+        self.enterContext(mock.patch.object(decoding, "_EAGER", (1, 64)))
+        for model in made(), made("mamba", **SMALL):
+            queue, asked = Queue(), requests()[1:3]
+            want = answer(model, requests()[1:3])
+            shapes = shapes_of(model)
+            model.register_forward_hook(
+                lambda *_, late=asked[1], queue=queue, shapes=shapes: queue.add(late) if len(shapes) == 2 else None
+            )
             answer(model, asked[:1], queue=queue)
-        self.assertEqual(shapes[:3], [(1, 12), (1, 1), (2, 14)])
-        self.assertEqual([[token.id for token in request.tokens] for request in asked], want)
+            self.assertIn((2, 1), shapes)
+            self.assertEqual([[token.id for token in request.tokens] for request in asked], want)
 
     def test_out_of_memory_halves_the_batch(self):
         def fill(*_):

@@ -1,22 +1,28 @@
 """The memory that the trainer's own model needs to sample and to score."""
 
+import gc
 import unittest
+from unittest import mock
 
 import torch
+from focus_rollouts.plugins._sampler import devices
+from focus_rollouts.plugins._sampler.pasts import Past
 from focus_rollouts.plugins._sampler.requests import Queue, Request
 from focus_rollouts.plugins._sampler.server import Server
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import PromptTuningConfig, get_peft_model
 from test_sampler_engine import ATTENTION, SMALL, answer, made, shapes_of, tokenizer
+from test_sampler_prefixes import run
 from trl.trainer.utils import add_fused_lm_head
 
 PROMPT = list(range(5, 605))
 
 
 class SamplerMemoryTest(unittest.TestCase):
-    def test_the_next_generation_has_the_whole_batch_again(self) -> None:
+    def test_a_lack_of_memory_is_remembered_for_such_lengths(self) -> None:
         def fill(_: object, given: tuple[torch.Tensor]) -> None:
             if given[0].numel() > 100:
+                failures.append(given[0].shape)
                 raise torch.OutOfMemoryError
 
         def largest_batch(prompt: list[int]) -> int:
@@ -29,6 +35,7 @@ class SamplerMemoryTest(unittest.TestCase):
                     engine.run(queue)
             return max(rows for rows, _ in shapes)
 
+        failures = []
         model = made()
         model.get_input_embeddings().register_forward_pre_hook(fill)
         shapes = shapes_of(model)
@@ -36,6 +43,36 @@ class SamplerMemoryTest(unittest.TestCase):
         server = Server(engine, tokenizer(), "model")
         self.addCleanup(server.close)
         self.assertEqual([largest_batch(PROMPT[:50]), largest_batch(PROMPT[:5])], [2, 8])
+        failures.clear()
+        self.assertEqual((largest_batch(PROMPT[:50]), failures), (2, []))
+
+    def test_kept_caches_leave_half_of_the_memory_and_go_before_the_update(self) -> None:
+        def held() -> int:
+            return sum(one.size for one in gc.get_objects() if type(one) is Past)
+
+        engine = TransformersEngine(made(), tokenizer(), 8)
+        server = Server(engine, tokenizer(), "model")
+        self.addCleanup(server.close)
+        one_row = 2 * 2 * 32 * 50 * 4  # layers, keys and values, their width, tokens, bytes
+        with server.serving(), mock.patch.object(devices, "free_bytes", lambda _: 7 * one_row - held()):
+            run(engine, [Request([seed, *PROMPT[:49]], 1, seed) for seed in range(8)])
+            self.assertEqual(held(), 3 * one_row)
+        self.assertEqual(held(), 0)
+
+    def test_scores_get_the_memory_of_all_caches(self) -> None:
+        def fill(_: object, __: object, given: dict[str, object]) -> None:
+            if given["use_cache"] or engine._pasts:
+                raise torch.OutOfMemoryError
+
+        def scores() -> list[Request]:
+            return [Request(PROMPT[:length], 1, 0, scores=True) for length in (5, 9)]
+
+        model = made()
+        engine = TransformersEngine(model, tokenizer(), 8)
+        want = [run(engine, [request])[0].tokens for request in scores()]
+        run(engine, [Request(PROMPT[:5], 1, 0)])
+        model.register_forward_pre_hook(fill, with_kwargs=True)
+        self.assertEqual([request.tokens for request in run(engine, scores())], want)
 
     def most_logits_of_a_score(self, model: torch.nn.Module) -> int:
         """Also compares the score with a plain forward pass."""

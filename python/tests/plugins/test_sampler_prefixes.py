@@ -7,19 +7,42 @@ from unittest import mock
 
 import test_sampler_engine as engines
 import torch
-from focus_rollouts.plugins._sampler import cache, stems
-from focus_rollouts.plugins._sampler.prefixes import can_share
+from focus_rollouts.plugins._sampler import decoding, sharing, stems
 from focus_rollouts.plugins._sampler.requests import Queue, Request
 from focus_rollouts.plugins._sampler.server import Server
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import LoraConfig, PromptTuningConfig, get_peft_model
 from test_packed_models import small
 from test_sampler_engine import made, shapes_of, tokenizer
-from transformers import Qwen3ForCausalLM
+from transformers import AutoConfig, AutoModelForImageTextToText, Qwen3ForCausalLM
 from trl.trainer.utils import add_fused_lm_head
 
-MODELS = "gemma3_text", "granite", "llama", "mistral", "mixtral", "olmo2", "phi3", "qwen2", "qwen3", "qwen3_moe", "smollm3"
+ATTENTION = "gemma2 gemma3_text gpt_oss granite llama mistral mixtral olmo2 phi3 qwen2 qwen3 qwen3_moe smollm3".split()
 SYSTEM = list(range(10, 210))
+
+
+def of_kind(kind: str) -> torch.nn.Module:
+    """Returns a small model with two kinds of layers, where its type has them."""
+    if kind in ATTENTION:
+        return small(kind, "eager" if kind in ("gemma2", "gpt_oss") else "sdpa", vocab_size=2048)
+    if kind in sharing.MULTIMODAL:
+        return multimodal(kind)
+    experts = {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 8, "shared_expert_intermediate_size": 8}
+    more = {
+        "lfm2": {"layer_types": ["conv", "full_attention"]},
+        "granitemoehybrid": {"mamba_n_heads": 4, "mamba_d_state": 8, "mamba_chunk_size": 16, "num_local_experts": 2},
+    }.get(kind, engines.LINEAR | experts)
+    return made(kind, **engines.ATTENTION | {"layer_types": ["linear_attention", "full_attention"]} | more)
+
+
+def multimodal(kind: str) -> torch.nn.Module:
+    if kind == "qwen3_vl":
+        text = engines.ATTENTION | {"rope_parameters": {"rope_type": "default", "mrope_section": [4, 2, 2]}}
+    else:
+        text = of_kind(f"{kind}_text").config.to_dict()
+    vision = {"hidden_size": 8, "intermediate_size": 8, "out_hidden_size": 32, "depth": 1, "num_hidden_layers": 1}
+    vision |= {"num_heads": 1, "num_attention_heads": 1, "deepstack_visual_indexes": []}
+    return AutoModelForImageTextToText.from_config(AutoConfig.for_model(kind, text_config=text, vision_config=vision))
 
 
 def groups(*prompts: list[int], size: int = 4, tokens: int = 3) -> list[Request]:
@@ -50,18 +73,19 @@ class PrefixesTest(unittest.TestCase):
         self.assert_logprobs(model, asked)
         return found
 
-    def test_every_listed_model_with_its_sliding_window(self) -> None:
+    def test_sliding_windows_and_recurrent_layers_share_and_continue(self) -> None:
         lora = LoraConfig(target_modules="all-linear", init_lora_weights=False, lora_dropout=0.5, task_type="CAUSAL_LM")
-        models = {kind: small(kind, "sdpa", vocab_size=2048) for kind in MODELS}
+        models = {kind: of_kind(kind) for kind in (*ATTENTION, *sharing.RECURRENT, *sharing.MULTIMODAL)}
         models |= {"eager": small("mistral", vocab_size=2048), "LoRA": get_peft_model(made(), lora)}
         for name, model in models.items():
             with self.subTest(name):
                 model.train().gradient_checkpointing_enable()
                 engine = TransformersEngine(model, tokenizer(), 8)
-                first = groups(SYSTEM[:90], SYSTEM[100:160])
-                self.assertEqual(self.passes(model, engine, first), [(2, 89)])
-                later = [next_turn(one, SYSTEM[one.seed : 2 * one.seed]) for one in first]
-                self.assertLess(sum(rows * width for rows, width in self.passes(model, engine, later)), 270)
+                first = groups(SYSTEM[:90], SYSTEM[100:160], size=3)
+                first[0].max_tokens = 1
+                self.assertLessEqual(sum(rows * width for rows, width in self.passes(model, engine, first)), 2 * 89)
+                later = [next_turn(one, SYSTEM[one.seed : 2 * one.seed]) for one in first] + groups([9], [9, 8], size=1)
+                self.assertLess(sum(rows * width for rows, width in self.passes(model, engine, later)), 50)
 
     def test_a_system_prompt_then_the_prompts_of_groups_then_the_rest(self) -> None:
         model = made()
@@ -74,7 +98,7 @@ class PrefixesTest(unittest.TestCase):
     def test_prompts_that_share_nothing_take_one_pass(self) -> None:
         model = made()
         asked = groups(SYSTEM[:90], SYSTEM[100:160], size=1)
-        self.assertEqual(self.passes(model, TransformersEngine(model, tokenizer(), 8), asked), [(2, 90)])
+        self.assertEqual(self.passes(model, TransformersEngine(model, tokenizer(), 8), asked), [(2, 89)])
 
     def test_a_later_turn_computes_only_its_new_tokens(self) -> None:
         model, asked = made(), groups(SYSTEM[:90], SYSTEM[100:160])
@@ -85,11 +109,17 @@ class PrefixesTest(unittest.TestCase):
         self.assertEqual(self.passes(model, engine, later), [(8, 5)])
 
     def test_random_conversations(self) -> None:
-        rng, model = random.Random(0), made()
+        for kind in "llama", "gemma3_text", "lfm2":
+            with self.subTest(kind):
+                self.play_at_random(of_kind(kind))
+
+    def play_at_random(self, model: torch.nn.Module) -> None:
+        rng = random.Random(0)
         engine = TransformersEngine(model, tokenizer(), 6)
         known = [[5]]
         self.enterContext(mock.patch.object(stems, "PASS", 0))
-        self.enterContext(mock.patch.object(cache, "_ROOM", 1))
+        self.enterContext(mock.patch.object(decoding, "_EAGER", (1, 1)))
+        self.enterContext(mock.patch.object(decoding, "ALIGNMENT", 1))
         for _ in range(25):
             cut = [
                 ids[: rng.choice([rng.randint(1, len(ids)), None])] for ids in rng.choices(known, k=rng.randint(1, 7))
@@ -135,9 +165,9 @@ class PrefixesTest(unittest.TestCase):
     def test_scores_compute_what_they_share_once(self) -> None:
         long = SYSTEM * 2
         prompts = [long + [7, 8], [5], long + [9], long[:50], long + [9], [6, 7], long + [7, 3, 4]]
-        for kind in MODELS:
+        for kind in ATTENTION:
             with self.subTest(kind):
-                model = small(kind, "sdpa").eval()
+                model = of_kind(kind)
                 add_fused_lm_head(model)
                 asked = [Request(ids, 1, 0, scores=True) for ids in prompts] + [
                     Request([6, 7], 1, 0, top=2, scores=True)
@@ -161,7 +191,7 @@ class PrefixesTest(unittest.TestCase):
 
         lora = {"target_modules": ["q_proj"], "task_type": "CAUSAL_LM"}
         for name, model in {
-            "convolutions": small("lfm2", layer_types=["conv", "full_attention"]),
+            "a recurrent layer that is not listed": made("mamba", **engines.SMALL),
             "rotary": small("llama", rope_parameters={"rope_type": "dynamic", "factor": 2.0, "rope_theta": 1e4}),
             "a class of the user": Own(made().config),
             "prompt tuning": get_peft_model(made(), PromptTuningConfig(num_virtual_tokens=3, task_type="CAUSAL_LM")),
@@ -169,4 +199,4 @@ class PrefixesTest(unittest.TestCase):
             "replicated": get_peft_model(small("llama"), LoraConfig(layer_replication=[(0, 2), (0, 1)], **lora)),
         }.items():
             with self.subTest(name):
-                self.assertFalse(can_share(model))
+                self.assertFalse(sharing.can_share(model))

@@ -21,8 +21,8 @@ from datasets import Dataset
 from focus_rollouts import Run, Summarize, trainable, weighted
 from focus_rollouts._models._tree import twin
 from focus_rollouts.context import Turns
-from focus_rollouts.plugins._sampler import logits
-from focus_rollouts.plugins._sampler.transformers import TransformersEngine
+from focus_rollouts.plugins._sampler import devices, logits
+from focus_rollouts.plugins._sampler.decoding import Decoding
 from focus_rollouts.plugins._trl import width
 from focus_rollouts.plugins._trl.loss import RowsTrainer
 from focus_rollouts.plugins._trl.packing import Packed
@@ -180,8 +180,8 @@ class DevicesTest(unittest.TestCase):
 
     def test_planted_mix_ups_are_found(self) -> None:
         for train, *mix_up in [
-            (packs, TransformersEngine, "_inputs", ".to(self._model.device)", ""),
-            (packs, TransformersEngine, "_advance", ", device=logits.device", ""),
+            (packs, Decoding, "__init__", ", device=model.device", ""),
+            (packs, devices, "sent", ".to(device, ", ".to('cpu', "),
             (packs, RowsTrainer, "_tensors", "self.accelerator.device", "'cpu'"),
             (packs, Packed, "scores", "(x, device=device)[None]", "(x)[None]"),
             (packs, twin, "_runs", "on_device(call.keys, device)", "torch.as_tensor(call.keys)"),

@@ -1,58 +1,165 @@
-"""A cache of keys and values that takes a new token without a copy of all earlier ones."""
+"""Joins the pasts of several rows into a cache of transformers, whose tensors keep their shapes and addresses.
+
+The known tokens are padded on the left and the new ones on the right, so a row has no gap, which a sliding window would
+count:
+
+    . . k k n n n
+    k k k k n . .
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
+import numpy as np
 import torch
 from transformers import DynamicCache, DynamicLayer
 
+from . import devices
+from .pasts import Match, Pair, Past
+from .sharing import cache_argument
+from .stems import Ids
+
 if TYPE_CHECKING:
-    from transformers import PreTrainedConfig
-
-_ROOM = 64  # The cache grows by room for so many tokens, so it is copied only once in so many steps.
-
-
-def empty_cache(config: PreTrainedConfig) -> DynamicCache:
-    """Returns the cache that `generate` would make, with faster layers for full attention."""
-    cache = DynamicCache(config=config)
-    cache.layers = [_RoomyLayer() if type(layer) is DynamicLayer else layer for layer in cache.layers]
-    return cache
+    from peft import PeftModel
+    from transformers import PreTrainedModel
 
 
-class _RoomyLayer(DynamicLayer):  # type: ignore[misc, unused-ignore]
-    """A layer of the cache with spare room for new tokens.
+ALIGNMENT = 16  # On CUDA, attention copies a mask whose number of columns is no multiple of this.
 
-    Its keys and values are the first columns of larger tensors, so it must not be reordered, as beam search would
-    do.
-    """
 
-    _keys_with_room: torch.Tensor
-    _values_with_room: torch.Tensor
+class BatchCache:
+    """The cache of a batch, with room for a fixed number of new tokens in each row."""
+
+    def __init__(self, model: PreTrainedModel | PeftModel, matches: list[Match], room: int) -> None:
+        """It empties `matches`, and drops each layer that it has copied, so that the memory need not hold two caches."""
+        self._model = model
+        self._argument = cache_argument(model)
+        lengths = [length for _, length in matches]
+        self.width = max(lengths)
+        self._starts = [self.width - length for length in lengths]
+        # The mask also shows the empty room, which causal attention does not reach.
+        self._mask = devices.sent(np.arange(self.width + room) >= np.array(self._starts)[:, None], model.device)
+        self._cache = DynamicCache(config=model.config)
+        rows = [past.prefix(length) for past, length in matches]
+        matches.clear()
+        for number, layer in enumerate(self._cache.layers):
+            pairs = [row.pop(0) if row else (None, None) for row in rows]
+            if isinstance(layer, DynamicLayer):
+                self._cache.layers[number] = _Attention(pairs, self.width, room, self._window(layer))
+            elif hasattr(layer, "conv_states"):
+                _load_states(layer, pairs)
+
+    def write_at(self, column: torch.Tensor) -> None:
+        """Lets each pass write one token into the column that a tensor names. Without it, a pass fills all the room."""
+        for layer in self._cache.layers:
+            if isinstance(layer, _Attention):
+                layer.column = column
+
+    def forward(self, ids: torch.Tensor, positions: torch.Tensor) -> torch.Tensor:
+        """Runs the model on new tokens, and returns the logits after the last one of each row."""
+        inputs = {"input_ids": ids, "position_ids": positions, "attention_mask": self._mask, self._argument: self._cache}
+        logits: torch.Tensor = self._model(**inputs, use_cache=True, logits_to_keep=1).logits
+        return logits[:, -1]
+
+    def pasts(self, rows: Mapping[int, Ids]) -> list[Past]:
+        """Returns copies of some rows, given the ids that each has read. A recurrent layer must not have read more."""
+        return self._copied(rows, self._cache.layers)
+
+    def dissolved(self, rows: Mapping[int, Ids]) -> list[Past]:
+        """Is like `pasts`, but drops each layer that it has copied. The cache must not be used afterwards."""
+        return self._copied(rows, (self._cache.layers.pop(0) for _ in range(len(self._cache.layers))))
+
+    def _copied(self, rows: Mapping[int, Ids], layers: Iterable[Any]) -> list[Past]:
+        copies: dict[int, list[Pair]] = {row: [] for row in rows}
+        divisible_up_to = 0 if self.recurrent_states() else math.inf
+        for layer in layers:
+            divisible_up_to = min(divisible_up_to, getattr(layer, "window", None) or math.inf)
+            for row, ids in rows.items():
+                columns = self._starts[row], self._starts[row] + len(ids)
+                pair = layer.row(row, *columns) if isinstance(layer, _Attention) else _states(layer, row)
+                copies[row].append([None if states is None else states.clone() for states in pair])
+        return [Past(ids, copies[row], len(ids) <= divisible_up_to) for row, ids in rows.items()]
+
+    def recurrent_states(self) -> list[torch.Tensor]:
+        """Returns the tensors that change again if a pass is repeated."""
+        return [states for layer in self._cache.layers for states in _states(layer, slice(None)) if states is not None]
+
+    def _window(self, layer: DynamicLayer) -> int | None:
+        # A config keeps every key of its file, also a sliding window that its architecture ignores.
+        known = hasattr(type(self._model.config.get_text_config()), "sliding_window")
+        return int(layer.sliding_window) if known and layer.is_sliding else None
+
+
+class _Attention(DynamicLayer):  # type: ignore[misc, unused-ignore]
+    """The keys and values of one layer. With a sliding window, it lacks the first columns, which no new token sees."""
+
+    is_compileable = True  # Otherwise transformers reads the mask on the host, to see whether it has padding.
+
+    def __init__(self, pairs: Sequence[Pair], width: int, room: int, window: int | None) -> None:
+        super().__init__()
+        self.column: int | torch.Tensor = width
+        self.window = window
+        self.is_sliding = window is not None
+        self._offset = max(0, width - window) // ALIGNMENT * ALIGNMENT if window else 0
+        self._columns = width + room - self._offset
+        end = width - self._offset
+        for row, (keys, values) in enumerate(pairs):
+            if keys is not None and values is not None:
+                self._allocate(len(pairs), keys, values)
+                start = max(0, end - keys.size(1))
+                self.keys[row, :, start:end] = keys[:, start - end :]
+                self.values[row, :, start:end] = values[:, start - end :]
 
     def update(
         self, keys: torch.Tensor, values: torch.Tensor, *_: object, **__: object
     ) -> tuple[torch.Tensor, torch.Tensor]:
-        start = self.get_seq_length()
-        end = start + keys.size(2)
-        if not start:
-            self.lazy_initialization(keys, values)
-            self._keys_with_room = keys[:, :, :0]
-            self._values_with_room = values[:, :, :0]
-        self._keys_with_room = _appended(self._keys_with_room, start, keys)
-        self._values_with_room = _appended(self._values_with_room, start, values)
-        self.keys = self._keys_with_room[:, :, :end]
-        self.values = self._values_with_room[:, :, :end]
+        # Under autocast, the rotary embedding makes the keys float32, and attention would cast them all in each step.
+        keys = keys.to(values.dtype)
+        self._allocate(len(keys), keys, values)
+        at = self.column - self._offset
+        if isinstance(at, int):
+            self.keys[:, :, at:] = keys
+            self.values[:, :, at:] = values
+        else:
+            at = at.to(keys.device).view(1)
+            self.keys.index_copy_(2, at, keys)
+            self.values.index_copy_(2, at, values)
         return self.keys, self.values
 
+    def get_seq_length(self) -> Any:
+        return self.column
 
-def _appended(states: torch.Tensor, start: int, new: torch.Tensor) -> torch.Tensor:
-    """Writes `new` from the column `start` on. Returns `states`, or a larger copy if they lack the room."""
-    rows, heads, columns, size = new.shape
-    end = start + columns
-    if end > states.size(2):
-        larger = states.new_empty((rows, heads, end + _ROOM, size))
-        larger[:, :, :start] = states[:, :, :start]
-        states = larger
-    states[:, :, start:end] = new
-    return states
+    def get_mask_sizes(self, *_: object) -> tuple[int, int]:
+        return self._columns, self._offset
+
+    def row(self, row: int, start: int, end: int) -> Pair:
+        """Returns the keys and values of a row between two columns of the batch, as far as its next token sees them."""
+        if not self.is_initialized:  # The layer reads the keys of another layer.
+            return None, None
+        start = max(start, end - self.window) if self.window else start
+        columns = slice(start - self._offset, end - self._offset)
+        return self.keys[row, :, columns], self.values[row, :, columns]
+
+    def _allocate(self, rows: int, keys: torch.Tensor, values: torch.Tensor) -> None:
+        if not self.is_initialized:
+            # The padding has zeros, because a mask would not hide a NaN.
+            self.keys, self.values = (x.new_zeros((rows, x.size(-3), self._columns, x.size(-1))) for x in (keys, values))
+            self.is_initialized = True
+
+
+def _states(layer: Any, rows: int | slice) -> Pair:
+    if not hasattr(layer, "conv_states"):
+        return None, None
+    return [None if states is None else states[rows] for states in (layer.conv_states[0], layer.recurrent_states[0])]
+
+
+def _load_states(layer: Any, pairs: Sequence[Pair]) -> None:
+    """Gives a recurrent layer the states of its rows. A row without a past starts from zeros."""
+    updates = layer.update_conv_state, layer.update_recurrent_state
+    for update, rows in zip(updates, zip(*pairs, strict=True), strict=True):
+        if known := [states for states in rows if states is not None]:
+            zeros = torch.zeros_like(known[0])
+            update(torch.stack([zeros if states is None else states for states in rows]))

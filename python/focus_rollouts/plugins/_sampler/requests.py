@@ -66,6 +66,18 @@ class Request:
         self.ended = threading.Event()
         self._ending = threading.Lock()
 
+    @property
+    def length(self) -> int:
+        return len(self.prompt) + len(self.tokens)
+
+    def ids(self) -> list[int]:
+        """Returns the prompt and the ids that have been sampled."""
+        return self.prompt + [token.id for token in self.tokens]
+
+    @property
+    def tokens_left(self) -> int:
+        return self.max_tokens - len(self.tokens)
+
     def check_window(self, window: int) -> None:
         if len(self.prompt) + self.max_tokens > window:
             raise Refused(f"the model's context length is {window} tokens")

@@ -58,16 +58,12 @@ class Server(Listener):
         with the job's Python objects, which may use the same model. No request outlives the block, because the
         weights change after it.
         """
-        batch_size = self._engine.batch_size
         try:
             self._serves = True
             with self._working():
                 yield
         finally:
             self._serves = False
-            # The batch size is restored, because the next generation has other prompts. An engine lowers it when the
-            # memory runs out.
-            self._engine.batch_size = batch_size
             self._engine.forget()
             for request in self._queue.pending():
                 request.end("unavailable", _NOT_NOW)

@@ -39,15 +39,6 @@ def matches(rows: Sequence[Ids], known: Sequence[Ids]) -> tuple[list[int], list[
     return places, lengths
 
 
-def cost(rows: Sequence[Ids], known: Sequence[Ids]) -> int:
-    """Returns the cost in tokens of one forward pass over the parts of `rows` that `known` lacks, including the
-    padding.
-    """
-    _, lengths = matches(rows, known)
-    widest = max(len(row) - length for row, length in zip(rows, lengths, strict=True))
-    return PASS + len(rows) * widest if widest else 0
-
-
 def stages(rows: Sequence[Ids]) -> list[Sequence[Ids]]:
     """Returns the rows that each of several forward passes computes, such as a system prompt, then the prompts of
     the groups, and last `rows` themselves.

@@ -3,33 +3,34 @@
 from __future__ import annotations
 
 import contextlib
-import time
+import math
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import torch
-from transformers import LogitsProcessorList, StoppingCriteriaList
 
-from .._modes import evaluating, without_sampling_defaults
+from ..._models import _attention
+from .._modes import casting_once, evaluating
 from . import pictures
 from .logits import sampled
-from .prefixes import Prefixes, can_share
+from .loops import CachedLoop, GenerateLoop
+from .pasts import Pasts
 from .requests import Queue, Refused, Request, Token
 from .scores import score, score_together
+from .sharing import cache_argument, can_share, is_recurrent
 
 if TYPE_CHECKING:
     from peft import PeftModel
     from transformers import PreTrainedModel, PreTrainedTokenizerBase, ProcessorMixin
 
 _UNLIMITED_WINDOW = 2**20  # This is the context length of a model without positions, such as Mamba.
-# A batch restarts to take in new requests, but only after it has run this many times as long as a restart takes.
-_RESTART_AFTER = 8
+_KEPT_BATCHES = 2  # The engine keeps the cache of at most so many batches of conversations.
 
 
 class TransformersEngine:
     """An engine that samples one batch at a time with a transformers model.
 
-    Between two batches it keeps nothing in the model or on an accelerator.
+    Between two batches it keeps nothing in the model. It keeps the cache of each conversation until `forget`.
     """
 
     def __init__(
@@ -50,24 +51,22 @@ class TransformersEngine:
         self._processor = processor
         self._tokenizer = getattr(processor, "tokenizer", processor)
         self._autocast = autocast
-        self._prefixes = Prefixes(model) if can_share(model) else None
+        self._pasts = Pasts(_KEPT_BATCHES * batch_size, model.device)
+        self._cached = CachedLoop(model, self._pasts, self._advance) if can_share(model) else None
+        self._generate = GenerateLoop(model, processor, self.window, self._advance)
+        # The tokens of a batch, with its padding. It is lowered for good when the memory runs out.
+        self._most_tokens = math.inf
 
     def run(self, queue: Queue) -> None:
         oldest = queue.pending()[: self.batch_size]
         for request in oldest:
             if request.pictures and not request.shown:
                 self._expand(request)
-        with torch.no_grad(), evaluating(self._model), self._autocast():
-            self._score([request for request in oldest if request.scores and not request.finish])
-            batch = self._batch([request for request in oldest if not request.finish])
-            try:
-                if batch:
-                    self._generate(batch, queue)
-            except torch.OutOfMemoryError:
-                if len(batch) == 1:
-                    raise
-                # The next batch is half as large. The requests keep the tokens that they have sampled.
-                self.batch_size = (len(batch) + 1) // 2
+        model = self._model
+        with torch.no_grad(), evaluating(model), casting_once(model), self._autocast(), _attention.without_cudnn():
+            if self._score([request for request in oldest if request.scores and not request.finish]):
+                self._sample(self._batch(self._fitting(oldest)), queue)
+        self._pasts.trim()
 
     def warm_up(self) -> None:
         """Samples two tokens before the job starts.
@@ -80,14 +79,23 @@ class TransformersEngine:
         self.forget()
 
     def forget(self) -> None:
-        if self._prefixes:
-            self._prefixes.forget()
+        self._pasts.clear()
+
+    def _fitting(self, requests: Sequence[Request]) -> list[Request]:
+        """Returns the first of the requests that have not ended, as many as one batch takes."""
+        found: list[Request] = []
+        width = 0
+        for request in [request for request in requests if not request.finish][: self.batch_size]:
+            width = max(width, request.length)
+            if found and (len(found) + 1) * width > self._most_tokens:
+                break
+            found.append(request)
+        return found
 
     def _batch(self, requests: list[Request]) -> list[Request]:
         # With prompt tuning, padding would stand between the learned tokens and the prompt, and move its positions.
         if any(config.is_prompt_learning for config in getattr(self._model, "peft_config", {}).values()):
-            lengths = [len(request.prompt) + len(request.tokens) for request in requests]
-            requests = [request for request, length in zip(requests, lengths, strict=True) if length == lengths[0]]
+            requests = [request for request in requests if request.length == requests[0].length]
         # Rounding can depend on the place in a batch, so the order of arrival must not decide that.
         return sorted(requests, key=lambda request: request.seed)
 
@@ -98,73 +106,49 @@ class TransformersEngine:
         except Refused as error:
             request.end("refused", str(error))
 
-    def _inputs(self, batch: Sequence[Request]) -> dict[str, Any]:
-        rows = list(map(_ids, batch))
-        width = max(map(len, rows))
-        inputs = pictures.tensors(self._processor, rows, batch) | {
-            "input_ids": torch.tensor([[self._tokenizer.pad_token_id] * (width - len(row)) + row for row in rows]),
-            "attention_mask": torch.tensor([[0] * (width - len(row)) + [1] * len(row) for row in rows]),
-        }
-        return {name: tensor.to(self._model.device) for name, tensor in inputs.items()}
-
-    def _score(self, requests: Sequence[Request]) -> None:
+    def _score(self, requests: Sequence[Request]) -> bool:
+        """Scores the requests. Returns False if it has made room, and the next call must try again."""
         # A single request is scored without a cache, which would cost memory and save nothing.
-        if self._prefixes and len(requests) > 1:
-            score_together(self._model, requests, self._prefixes.argument)
-            return
-        for request in requests:
-            score(self._model, request, self._inputs([request]))
+        if len(requests) > 1 and self._shares(requests) and not is_recurrent(self._model):
+            with contextlib.suppress(torch.OutOfMemoryError):
+                score_together(self._model, requests, cache_argument(self._model))
+        try:
+            for request in requests:
+                if not request.finish:
+                    score(self._model, request, self._generate.inputs([request]))
+        except torch.OutOfMemoryError:
+            if not self._pasts:
+                raise
+            self.forget()
+            return False
+        return True
 
-    def _generate(self, batch: Sequence[Request], queue: Queue) -> None:
-        """Samples a batch with transformers' `generate`.
+    def _sample(self, batch: list[Request], queue: Queue) -> None:
+        """Samples until the batch has ended or another one is due."""
+        loop = self._cached if self._cached and self._shares(batch) else self._generate
+        has_pasts = bool(self._pasts)
+        try:
+            while batch:
+                loop.run(batch, lambda: len(self._fitting(queue.pending())))
+                batch = [request for request in batch if not request.finish]
+                if set(batch) != set(self._fitting(queue.pending())):
+                    return
+        except torch.OutOfMemoryError:
+            # The requests keep the tokens that they have sampled. The next call has more memory, or half the batch.
+            self.forget()
+            if has_pasts:
+                return
+            if len(batch) == 1:
+                raise
+            self._most_tokens = (len(batch) + 1) // 2 * max(request.length for request in batch)
 
-        The engine draws each token itself. `generate` runs greedily, and gets scores in which only the drawn token
-        of each row is possible.
-        """
-        inputs = self._inputs(batch)
-        width = inputs["input_ids"].size(1)
-        began = time.monotonic()
-        seconds_per_position = 0.0
-        rows = list(map(_ids, batch))
-        if self._prefixes:
-            cache = self._prefixes.cache(rows)
-            inputs[self._prefixes.argument] = cache
+    def _shares(self, requests: Sequence[Request]) -> bool:
+        return bool(self._cached) and not any(request.pictures for request in requests)
 
-        def stop(ids: torch.Tensor, scores: object, **_: object) -> torch.Tensor:
-            nonlocal seconds_per_position
-            elapsed = time.monotonic() - began
-            if ids.size(1) == width + 1:
-                seconds_per_position = elapsed / width
-            running = sum(not request.finish for request in batch)
-            restart_pays = elapsed > _RESTART_AFTER * seconds_per_position * ids.size(1)
-            restarts = restart_pays and running < min(self.batch_size, len(queue.pending()))
-            return ids.new_full((len(batch),), restarts or not running, dtype=torch.bool)
-
-        longest = max(request.max_tokens - len(request.tokens) for request in batch)
-        with without_sampling_defaults(self._model):
-            self._model.generate(
-                **inputs,
-                # A row that has ended stays in the batch, and must not get a position which the model lacks.
-                max_new_tokens=min(longest, self.window - width),
-                do_sample=False,
-                use_cache=True,
-                pad_token_id=self._tokenizer.pad_token_id,
-                logits_processor=LogitsProcessorList([lambda _, logits: self._advance(batch, logits)]),
-                stopping_criteria=StoppingCriteriaList([stop]),
-            )
-        if self._prefixes:  # the model has not read the last token of a reply
-            self._prefixes.keep([_ids(request)[:-1] for request in batch], [width - len(row) for row in rows], cache)
-
-    def _advance(self, batch: Sequence[Request], logits: torch.Tensor) -> torch.Tensor:
-        """Draws a token for each request that has not ended. Returns the scores that make `generate` take it."""
-        running = [row for row, request in enumerate(batch) if not request.finish]
-        requests = [batch[row] for row in running]
-        tokens = sampled(logits if len(running) == len(batch) else logits[running], requests, masks=self.masks)
-        ids = [self._tokenizer.pad_token_id] * len(batch)
-        for row, token in zip(running, tokens, strict=True):
-            self._append(batch[row], token)
-            ids[row] = token.id
-        return torch.full_like(logits, -torch.inf).scatter_(1, torch.tensor(ids, device=logits.device)[:, None], 0)
+    def _advance(self, requests: Sequence[Request], logits: torch.Tensor) -> None:
+        """Draws the next token of each request."""
+        for request, token in zip(requests, sampled(logits, requests, masks=self.masks), strict=True):
+            self._append(request, token)
 
     def _append(self, request: Request, token: Token) -> None:
         request.tokens.append(token)
@@ -182,7 +166,3 @@ class TransformersEngine:
         last = request.tokens[-1 - max(len(stop.encode()) for stop in request.stop_strings) :]
         text = self._tokenizer.decode([token.id for token in last], clean_up_tokenization_spaces=False)
         return next((stop for stop in request.stop_strings if stop in text), None)
-
-
-def _ids(request: Request) -> list[int]:
-    return request.prompt + [token.id for token in request.tokens]
