@@ -17,13 +17,15 @@ def evaluating(model: torch.nn.Module) -> contextlib.AbstractContextManager[None
     return _replaced([module for module in model.modules() if module.training], "training", False)
 
 
-def casting_once(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
+def casting_once(model: torch.nn.Module, free_bytes: float) -> contextlib.AbstractContextManager[None]:
     """Lets autocast keep its copies of frozen weights too, within a block that computes no gradients.
 
-    It keeps only those of weights that require a gradient, and casts the others again in each pass.
+    It keeps only those of weights that require a gradient, and casts the others again in each pass. So it still does
+    if the copies would take more than half of the free memory.
     """
     frozen = [weight for weight in model.parameters() if weight.dtype == torch.float32 and not weight.requires_grad]
-    return _replaced(frozen, "requires_grad", True)
+    fits = sum(weight.nbytes for weight in frozen) <= free_bytes
+    return _replaced(frozen if fits else [], "requires_grad", True)
 
 
 def without_sampling_defaults(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:

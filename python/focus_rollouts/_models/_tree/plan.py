@@ -149,7 +149,7 @@ def merged(sequences: Sequence[Indices]) -> Merged:
     return Merged(ends[:count], places[:count], nodes)
 
 
-def common(first: Indices, second: Indices) -> int:
+def common(first: NDArray[np.integer], second: NDArray[np.integer]) -> int:
     """Counts the first ids that are the same."""
     length = min(len(first), len(second))
     return int(np.append(first[:length] != second[:length], True).argmax())

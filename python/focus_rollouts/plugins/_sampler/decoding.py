@@ -20,9 +20,10 @@ if TYPE_CHECKING:
     from peft import PeftModel
     from transformers import PreTrainedModel
 
+MOST_ROOM = 512
 # What it costs to build a batch anew, in steps, and for how many steps a batch has room. Attention also reads the room.
 _EAGER = 4, 64
-_WITH_GRAPH = 32, 512
+_WITH_GRAPH = 32, MOST_ROOM
 
 
 class Decoding:

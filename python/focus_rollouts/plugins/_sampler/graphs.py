@@ -95,9 +95,11 @@ class Graphs:
         self._stream = self._stream or torch.cuda.Stream(self._device)
         usual = torch.cuda.current_stream(self._device)
         self._stream.wait_stream(usual)
-        with torch.cuda.stream(self._stream):
-            yield
-        usual.wait_stream(self._stream)
+        try:
+            with torch.cuda.stream(self._stream):
+                yield
+        finally:
+            usual.wait_stream(self._stream)
 
     def _give_up(self, reason: str) -> None:
         self.possible = False
@@ -119,7 +121,9 @@ class HostWatch(TorchDispatchMode):  # type: ignore[misc, unused-ignore]
         # An index gives a result of unknown shape only if it is a mask.
         has_fixed_shape = name == "index" and not any(tensor.dtype == torch.bool for tensor in tensors[1:-1])
         reads = {torch.Tag.data_dependent_output, torch.Tag.dynamic_output_shape} & set(operation.tags)
-        if reads and not has_fixed_shape or name in _WAITING or len({tensor.device for tensor in tensors}) > 1:
+        # Other operations take a single number from the host without a copy. Attention returns its seed as one.
+        places = {tensor.device for tensor in tensors if tensor.dim() or name in ("_to_copy", "copy_")}
+        if reads and not has_fixed_shape or name in _WAITING or len(places) > 1:
             self.waits.append(name)
         return result
 

@@ -11,9 +11,9 @@ import torch
 from transformers import DynamicCache
 
 from ..._models import _head
+from ..._models._tree.plan import common
 from .logits import scored
 from .requests import Request, Token
-from .stems import common
 
 if TYPE_CHECKING:
     from peft import PeftModel

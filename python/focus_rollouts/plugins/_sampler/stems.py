@@ -12,6 +12,8 @@ from collections.abc import Iterable, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
+from ..._models._tree.plan import common
+
 type Ids = NDArray[np.int32]
 PASS = 64  # an estimate of what one more forward pass costs, in tokens
 
@@ -68,9 +70,3 @@ def _stems(rows: Sequence[Ids]) -> list[Ids]:
             lowest = tokens
             best = [rows[first][:stem] for first, stem in zip(firsts.tolist(), stems, strict=True)]
     return distinct(best)
-
-
-def common(a: Ids, b: Ids) -> int:
-    """Returns the length of the common prefix of two rows of token ids."""
-    n = min(len(a), len(b))
-    return int(np.append(a[:n] != b[:n], True).argmax())

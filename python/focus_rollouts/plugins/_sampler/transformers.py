@@ -11,7 +11,8 @@ import torch
 
 from ..._models import _attention
 from .._modes import casting_once, evaluating
-from . import pictures
+from . import devices, pictures
+from .decoding import MOST_ROOM
 from .logits import sampled
 from .loops import CachedLoop, GenerateLoop
 from .pasts import Pasts
@@ -54,7 +55,7 @@ class TransformersEngine:
         self._pasts = Pasts(_KEPT_BATCHES * batch_size, model.device)
         self._cached = CachedLoop(model, self._pasts, self._advance) if can_share(model) else None
         self._generate = GenerateLoop(model, processor, self.window, self._advance)
-        # The tokens of a batch, with its padding. It is lowered for good when the memory runs out.
+        # The most rows times columns of a batch. It is lowered for good when the memory runs out.
         self._most_tokens = math.inf
 
     def run(self, queue: Queue) -> None:
@@ -62,8 +63,13 @@ class TransformersEngine:
         for request in oldest:
             if request.pictures and not request.shown:
                 self._expand(request)
-        model = self._model
-        with torch.no_grad(), evaluating(model), casting_once(model), self._autocast(), _attention.without_cudnn():
+        with (
+            torch.no_grad(),
+            evaluating(self._model),
+            casting_once(self._model, devices.free_bytes(self._model.device)),
+            self._autocast(),
+            _attention.without_cudnn(),
+        ):
             if self._score([request for request in oldest if request.scores and not request.finish]):
                 self._sample(self._batch(self._fitting(oldest)), queue)
         self._pasts.trim()
@@ -86,7 +92,7 @@ class TransformersEngine:
         found: list[Request] = []
         width = 0
         for request in [request for request in requests if not request.finish][: self.batch_size]:
-            width = max(width, request.length)
+            width = max(width, _columns(request))
             if found and (len(found) + 1) * width > self._most_tokens:
                 break
             found.append(request)
@@ -140,7 +146,7 @@ class TransformersEngine:
                 return
             if len(batch) == 1:
                 raise
-            self._most_tokens = (len(batch) + 1) // 2 * max(request.length for request in batch)
+            self._most_tokens = (len(batch) + 1) // 2 * max(map(_columns, batch))
 
     def _shares(self, requests: Sequence[Request]) -> bool:
         return bool(self._cached) and not any(request.pictures for request in requests)
@@ -166,3 +172,8 @@ class TransformersEngine:
         last = request.tokens[-1 - max(len(stop.encode()) for stop in request.stop_strings) :]
         text = self._tokenizer.decode([token.id for token in last], clean_up_tokenization_spaces=False)
         return next((stop for stop in request.stop_strings if stop in text), None)
+
+
+def _columns(request: Request) -> int:
+    """Returns for how many tokens a request needs memory in the next batch."""
+    return request.length + min(request.tokens_left, MOST_ROOM)
