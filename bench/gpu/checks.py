@@ -46,6 +46,12 @@ FIRST_PART = [
     Check("packs-padded", "packs:beside_padding", ("Qwen3-1.7B", 28), gib=20),
 ]
 
-WITH_VLLM: list[Check] = []
+WITH_VLLM = [
+    Check("vllm-agent", "agents:on_vllm", gib=30, small_gib=19, seconds=600, needs=("vllm",)),
+    Check("vllm-simulated", "agents:on_the_simulation", gib=0, needs=("vllm",)),
+    Check("vllm-doctor", "with_vllm:doctor", gib=9, seconds=400, needs=("vllm",)),
+    Check("vllm-colocated", "with_vllm:colocated", gib=40, small_gib=20, seconds=400, needs=("vllm",)),
+    Check("vllm-loop", "with_vllm:loop", gib=26, small_gib=22, seconds=600, needs=("vllm",)),
+]
 
 CHECKS = FIRST_PART + WITH_VLLM

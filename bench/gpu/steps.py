@@ -70,7 +70,7 @@ class Clock(TrainerCallback):  # type: ignore[misc, unused-ignore]
         self._step, self._began = Step(), self._trial.clock()
 
 
-def measure(trial: Trial, kind: type[GRPOTrainer], model: pathlib.Path, prompt: int, reply: int) -> Step:
+def measure(trial: Trial, kind: type[GRPOTrainer], model: pathlib.Path, prompt: int, reply: int, **more: Any) -> Step:
     """Returns the mean of the timed steps, with the shortest of their longest replies."""
     groups, count = trial.pick(tiny=(1, 1), small=(2, 3), large=(4, 3))
     tasks = [{"prompt": [{"role": "user", "content": words.text(prompt, (trial.seed, n))}]} for n in range(8 * groups)]
@@ -89,6 +89,7 @@ def measure(trial: Trial, kind: type[GRPOTrainer], model: pathlib.Path, prompt: 
         save_strategy="no",
         report_to="none",
         disable_tqdm=True,
+        **more,
     )
     with contextlib.ExitStack() as turn:
         clock = Clock(trial, kind.__name__, count, turn)
@@ -105,7 +106,8 @@ def measure(trial: Trial, kind: type[GRPOTrainer], model: pathlib.Path, prompt: 
     )
 
 
-def compare(trial: Trial, prompt_tokens: int, limit: float) -> None:
+def compare(trial: Trial, prompt_tokens: int, limit: float, **more: Any) -> None:
+    """The keywords are further arguments of `GRPOConfig`."""
     name = trial.pick(tiny="Qwen3-0.6B", small="Qwen3-0.6B", large="Qwen3-1.7B")
     prompt, reply = (prompt_tokens // 16, 8) if trial.size == "tiny" else (prompt_tokens, 128)
     # About a third of the replies reach the limit, so both trainers decode equally many times.
@@ -113,7 +115,7 @@ def compare(trial: Trial, prompt_tokens: int, limit: float) -> None:
     trial.note(model=name, prompt_tokens=prompt, max_completion_length=reply)
     found = {}
     for kind in SAMPLING:
-        step = found[kind] = measure(trial, kind, model, prompt, reply)
+        step = found[kind] = measure(trial, kind, model, prompt, reply, **more)
         trial.show(
             f"{kind.__name__:12} {step.seconds:5.2f} s = sampling {step.sampling:.2f} + update "
             f"{step.seconds - step.sampling:.2f}; {step.tokens} tokens, {step.peak_gib:.1f} GiB"
