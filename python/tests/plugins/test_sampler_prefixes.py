@@ -1,6 +1,7 @@
 """The sampler computes shared tokens once. The oracle is a plain forward pass over one sequence, without padding or cache."""
 
 import dataclasses
+import os
 import random
 import unittest
 from unittest import mock
@@ -12,37 +13,15 @@ from focus_rollouts.plugins._sampler.requests import Queue, Request
 from focus_rollouts.plugins._sampler.server import Server
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import LoraConfig, PromptTuningConfig, get_peft_model
+from sampler_models import of_kind
 from test_packed_models import small
 from test_sampler_engine import made, shapes_of, tokenizer
-from transformers import AutoConfig, AutoModelForImageTextToText, Qwen3ForCausalLM
+from transformers import Qwen3ForCausalLM
 from trl.trainer.utils import add_fused_lm_head
 
-ATTENTION = "gemma2 gemma3_text gpt_oss granite llama mistral mixtral olmo2 phi3 qwen2 qwen3 qwen3_moe smollm3".split()
+USUAL = "gemma2 gemma4 gpt_oss granitemoehybrid lfm2 mistral qwen3_5 qwen3_moe".split()
+KINDS = sharing.ATTENTION + sharing.RECURRENT + sharing.MULTIMODAL if os.environ.get("FOCUS_ALL_CASES") else USUAL
 SYSTEM = list(range(10, 210))
-
-
-def of_kind(kind: str) -> torch.nn.Module:
-    """Returns a small model with two kinds of layers, where its type has them."""
-    if kind in ATTENTION:
-        return small(kind, "eager" if kind in ("gemma2", "gpt_oss") else "sdpa", vocab_size=2048)
-    if kind in sharing.MULTIMODAL:
-        return multimodal(kind)
-    experts = {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 8, "shared_expert_intermediate_size": 8}
-    more = {
-        "lfm2": {"layer_types": ["conv", "full_attention"]},
-        "granitemoehybrid": {"mamba_n_heads": 4, "mamba_d_state": 8, "mamba_chunk_size": 16, "num_local_experts": 2},
-    }.get(kind, engines.LINEAR | experts)
-    return made(kind, **engines.ATTENTION | {"layer_types": ["linear_attention", "full_attention"]} | more)
-
-
-def multimodal(kind: str) -> torch.nn.Module:
-    if kind == "qwen3_vl":
-        text = engines.ATTENTION | {"rope_parameters": {"rope_type": "default", "mrope_section": [4, 2, 2]}}
-    else:
-        text = of_kind(f"{kind}_text").config.to_dict()
-    vision = {"hidden_size": 8, "intermediate_size": 8, "out_hidden_size": 32, "depth": 1, "num_hidden_layers": 1}
-    vision |= {"num_heads": 1, "num_attention_heads": 1, "deepstack_visual_indexes": []}
-    return AutoModelForImageTextToText.from_config(AutoConfig.for_model(kind, text_config=text, vision_config=vision))
 
 
 def groups(*prompts: list[int], size: int = 4, tokens: int = 3) -> list[Request]:
@@ -75,7 +54,7 @@ class PrefixesTest(unittest.TestCase):
 
     def test_sliding_windows_and_recurrent_layers_share_and_continue(self) -> None:
         lora = LoraConfig(target_modules="all-linear", init_lora_weights=False, lora_dropout=0.5, task_type="CAUSAL_LM")
-        models = {kind: of_kind(kind) for kind in (*ATTENTION, *sharing.RECURRENT, *sharing.MULTIMODAL)}
+        models = {kind: of_kind(kind) for kind in KINDS}
         models |= {"eager": small("mistral", vocab_size=2048), "LoRA": get_peft_model(made(), lora)}
         for name, model in models.items():
             with self.subTest(name):
@@ -165,9 +144,10 @@ class PrefixesTest(unittest.TestCase):
     def test_scores_compute_what_they_share_once(self) -> None:
         long = SYSTEM * 2
         prompts = [long + [7, 8], [5], long + [9], long[:50], long + [9], [6, 7], long + [7, 3, 4]]
-        for kind in ATTENTION:
+        for kind in KINDS:
+            if sharing.is_recurrent(model := of_kind(kind)):
+                continue
             with self.subTest(kind):
-                model = of_kind(kind)
                 add_fused_lm_head(model)
                 asked = [Request(ids, 1, 0, scores=True) for ids in prompts] + [
                     Request([6, 7], 1, 0, top=2, scores=True)
@@ -193,6 +173,7 @@ class PrefixesTest(unittest.TestCase):
         for name, model in {
             "a recurrent layer that is not listed": made("mamba", **engines.SMALL),
             "rotary": small("llama", rope_parameters={"rope_type": "dynamic", "factor": 2.0, "rope_theta": 1e4}),
+            "an encoder": made("bert", **engines.SMALL),
             "a class of the user": Own(made().config),
             "prompt tuning": get_peft_model(made(), PromptTuningConfig(num_virtual_tokens=3, task_type="CAUSAL_LM")),
             "aLoRA": get_peft_model(made(), LoraConfig(alora_invocation_tokens=[3], **lora)),

@@ -9,8 +9,9 @@ import torch
 from focus_rollouts.plugins._sampler.requests import Distribution, Queue, Request
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
 from peft import LoraConfig, get_peft_model
+from sampler_models import of_kind
 from test_sampler_engine import made, shapes_of, tokenizer
-from test_sampler_prefixes import next_turn, of_kind, run
+from test_sampler_prefixes import next_turn, run
 from torch.utils._python_dispatch import TorchDispatchMode
 
 

@@ -14,11 +14,16 @@ if TYPE_CHECKING:
     from peft import PeftConfig, PeftModel
     from transformers import PreTrainedModel
 
-# Not every recurrent layer continues from its state when it gets several tokens, and not every model for images treats
-# a text as its decoder does. So these types are listed, and a test compares each with its own forward pass.
+# A test compares each of these types with its own forward pass. The kind of cache alone is no proof: BERT's decoder and
+# Moshi have a usual cache, and get other logits from one that the sampler builds.
+ATTENTION = (
+    *("apertus", "cohere", "cohere2", "deepseek_v3", "ernie4_5", "exaone4", "gemma", "gemma2", "gemma3_text"),
+    *("gemma3n_text", "gemma4_text", "glm4", "glm4_moe", "gpt2", "gpt_neox", "gpt_oss", "granite", "granitemoe"),
+    *("llama", "ministral", "ministral3", "mistral", "mixtral", "olmo2", "olmo3", "olmoe", "opt", "phi", "phi3"),
+    *("qwen2", "qwen2_moe", "qwen3", "qwen3_moe", "seed_oss", "smollm3"),
+)
 RECURRENT = ("granitemoehybrid", "lfm2", "qwen3_5_moe_text", "qwen3_5_text", "qwen3_next")
-MULTIMODAL = ("gemma3", "qwen3_5", "qwen3_5_moe", "qwen3_vl")
-_ATTENTION_LAYERS = {"DynamicLayer", "DynamicSlidingWindowLayer", "DummyLayer"}
+MULTIMODAL = ("gemma3", "gemma4", "qwen3_5", "qwen3_5_moe", "qwen3_vl")
 
 
 def can_share(model: PreTrainedModel | PeftModel) -> bool:
@@ -27,20 +32,21 @@ def can_share(model: PreTrainedModel | PeftModel) -> bool:
     config = base.config.get_text_config()
     adapters = model.peft_config.values() if is_peft_model(model) else ()
     return (
-        _is_of_transformers(base)
-        and (config is base.config or base.config.model_type in MULTIMODAL)
+        base.config.model_type in ATTENTION + RECURRENT + MULTIMODAL
+        and _is_of_transformers(base)
         and {"position_ids", "logits_to_keep"} <= _parameters(base)
-        and _has_known_layers(base)
+        # Older releases of transformers store recurrent states in another form.
+        and all(isinstance(getattr(layer, "conv_states", {}), dict) for layer in _layers(base))
         and getattr(config, "is_causal", True)
-        and not getattr(config, "use_bidirectional_attention", False)
+        and getattr(config, "use_bidirectional_attention", None) in (None, False, "vision")
         and not _tree.rope_problem(config)
         and all(map(_is_plain_lora, adapters))
     )
 
 
 def is_recurrent(model: PreTrainedModel | PeftModel) -> bool:
-    """Says whether a layer has a state that sums up all tokens. `can_share` must be true for the model."""
-    return not _layer_names(model) <= _ATTENTION_LAYERS
+    """Says whether a layer has a state that sums up all tokens."""
+    return any(hasattr(layer, "conv_states") for layer in _layers(model))
 
 
 def cache_argument(model: PreTrainedModel | PeftModel) -> str:
@@ -61,23 +67,8 @@ def _is_of_transformers(model: PreTrainedModel) -> bool:
     return all(module.startswith("transformers.") for module in modules)
 
 
-def _layer_names(model: PreTrainedModel | PeftModel) -> set[str]:
-    return {type(layer).__name__ for layer in DynamicCache(config=model.config).layers}
-
-
-def _has_known_layers(model: PreTrainedModel) -> bool:
-    config = model.config.get_text_config()
-    if config.model_type in RECURRENT:
-        # Older releases of transformers store the states in another form.
-        layers = DynamicCache(config=config).layers
-        return all(isinstance(getattr(layer, "conv_states", {}), dict) for layer in layers)
-    # A compatible model leaves its masks and its attention to the functions that transformers has for all models.
-    return (
-        model.is_backend_compatible()
-        and model._supports_default_dynamic_cache()
-        and not getattr(config, "attention_chunk_size", None)
-        and not is_recurrent(model)
-    )
+def _layers(model: PreTrainedModel | PeftModel) -> list[object]:
+    return list(DynamicCache(config=model.config).layers)
 
 
 def _is_plain_lora(adapter: PeftConfig) -> bool:
