@@ -104,14 +104,16 @@ class Trial:
     @contextlib.contextmanager
     def profiled(self, title: str) -> Iterator[None]:
         """Writes the profiler's tables of the block into the log. It slows the block, so do not time it."""
+        import profiles
         import torch
 
-        with torch.profiler.profile() as profiler:
+        with torch.autograd.profiler.profile(
+            use_device="cuda" if self.device == "cuda" else None, use_kineto=True
+        ) as found:
+            began = self.clock()
             yield
-            self.clock()
-        averages = profiler.key_averages()
-        for key in ("self_device_time_total", "self_cpu_time_total")[self.device == "cpu" :]:
-            print(f"{title}, by {key}", averages.table(sort_by=key, row_limit=25), sep="\n", flush=True)
+            seconds = self.clock() - began
+        print(f"profile of {title}, which took {seconds:.2f} s", profiles.tables(found), sep="\n", flush=True)
 
     def _wait(self, state: str) -> None:
         if self.device == "cuda":
