@@ -17,6 +17,7 @@ import torch
 import two_ranks
 from datasets import Dataset
 from focus_rollouts._models import _tree
+from focus_rollouts._rows._sampling import Span
 from focus_rollouts.named import Sets
 from focus_rollouts.plugins import _costs
 from focus_rollouts.plugins._samples import Sample
@@ -26,8 +27,9 @@ from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig, PromptTuningConfig
 from plugged import MODEL, TASKS, PluginTest
 from test_packed_models import small
+from test_packed_pictures import qwen
 from torch.distributed.algorithms._checkpoint import checkpoint_wrapper
-from transformers import AutoTokenizer, PrinterCallback
+from transformers import AutoModelForImageTextToText, AutoTokenizer, PrinterCallback
 from trl import GRPOConfig
 
 TOKENIZER = AutoTokenizer.from_pretrained(MODEL)
@@ -142,6 +144,28 @@ class Packing(PluginTest):
                 self.check(kind, peft=copy.deepcopy(peft), **config)
 
         two_ranks.run(self.dir, train)
+
+    def test_a_model_for_images_packs_only_text(self):
+        """TRL loads the published Qwen3.5 as such a model."""
+        config, processor, _ = qwen("qwen3_5")
+        model, rows = AutoModelForImageTextToText.from_config(config), rewritten(turns=2)
+        with mock.patch(f"{__name__}.TOKENIZER", processor):
+            want = self.train(copy.deepcopy(model), rows, pack_tokens=0, gradient_checkpointing=True)
+            got = self.train(model, rows, gradient_checkpointing=True)
+            trainer = self.trainer(model)
+        self.assertLess((got.change - want.change).norm() / want.change.norm(), 1e-4)
+        self.assertGreater(sum(want.tokens), 2 * sum(got.tokens))
+        self.assertTrue(trainer._packs_of_size(rows, 8))
+        rows[0] = dataclasses.replace(rows[0], pictures=[{"start": 1, "length": 2}])
+        self.assertEqual(trainer._packs_of_size(rows, 8), [])
+        self.assertEqual(trainer._packs(rows, 1000, 1), [[]])
+
+    def test_the_check_of_logprobs_gets_the_sampling_parameters_of_each_turn(self):
+        rows = [
+            dataclasses.replace(row, spans=[Span(len(row.prompt), len(row.ids), (0.5, 1, 0))]) for row in rewritten()
+        ]
+        for row in self.trainer(small("llama"))._packed_pass(rows)["samples"]:
+            self.assertEqual(set(row.sampling["temperature"]), {0.5})
 
     def test_the_activation_checkpointing_of_fsdp(self):
         model = small("qwen3")

@@ -32,17 +32,12 @@ class Recorder(TrainerCallback):
     def record_and_compute(self, model: torch.nn.Module, parts: list[dict], **more: object) -> torch.Tensor:
         for part in parts:
             self.packed |= "packed" in part
-            self.sequences += [key(s.ids, s.mask) for s in part.get("whole", part["samples"])]
+            self.sequences += [key(s.ids, s.mask) for s in part["samples"]]
         return self.compute_loss(model, parts, **more)
 
     def on_pre_optimizer_step(self, *_: object, model: torch.nn.Module, **__: object) -> None:
         self.updates.append(Update(gather_object(self.sequences), take_gradient(model)))
         self.sequences = []
-
-
-class Traced(FocusTrainer):
-    def _packed_pass(self, rows: list) -> dict:
-        return super()._packed_pass(rows) | {"whole": rows}  # the samples of a pack lack their prompts
 
 
 class Steps(Contract):
@@ -70,7 +65,7 @@ class Steps(Contract):
             **config,
         )
         data = Dataset.from_list(TASKS)
-        return Traced(folder, args=args, train_dataset=data, job=self.job, set=settings, pack_tokens=pack_tokens)
+        return FocusTrainer(folder, args=args, train_dataset=data, job=self.job, set=settings, pack_tokens=pack_tokens)
 
     def train(self, case: Case, settings: list[str], folder: str, **config: object) -> tuple[Recorder, float]:
         trainer = self.trainer(

@@ -229,7 +229,7 @@ class RowsTrainer(DealingTrainer):
         # Only the pack holds the prompts and sampling masks. As padded tensors for hundreds of sequences, they would
         # take much memory.
         responses = [dataclasses.replace(s, prompt=s.prompt[-1:], kept=None) for s in rows]
-        return self._tensors(responses) | {"packed": Packed(rows)}
+        return self._tensors(responses) | {"samples": rows, "packed": Packed(rows)}
 
     def _tensors(self, rows: Sequence[Sample]) -> Tensors:
         def padded(arrays: Sequence[NDArray[np.generic]], side: str = "right", value: int = 0) -> torch.Tensor:
