@@ -86,6 +86,7 @@ def measure(
     )
     trainer.remove_callback(PrinterCallback)
     trainer._samples = lambda _: rows
+    trainer._prove = lambda _: None  # A training proves only its first pack, so a usual step has no proof.
     if options.count:
         parts = [part for step in trainer._deal(rows, steps, options.batch_size) for part in step]
         tokens = [

@@ -35,16 +35,16 @@ from trl import GRPOConfig
 TOKENIZER = AutoTokenizer.from_pretrained(MODEL)
 
 
-def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2):
+def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2, first=0):
     """Returns a row for each turn. Its prompt ends with an id that later turns leave out, as with Qwen3's template."""
     rng, rows = random.Random(1), []
     for number in range(rollouts):
-        history = random.Random(number % tasks).choices(range(4, 260), k=prompt)
+        history = random.Random(first + number % tasks).choices(range(4, 260), k=prompt)
         for _ in range(turns):
             ids = rng.choices(range(4, 260), k=reply + rng.randrange(3))
             mask = [1, 0] + [1] * (len(ids) - 2)
             advantages = [rng.uniform(-1, 1) for _ in ids]
-            rows.append(Sample([*history, 3], ids, mask, [-5.0] * len(ids), advantages, sum(mask), number=number))
+            rows.append(Sample([*history, 3], ids, mask, [-5.0] * len(ids), advantages, sum(mask), group=str(first), number=number))
             history = history + ids + rng.choices(range(4, 260), k=result)
     return rows
 
@@ -318,6 +318,19 @@ class Packing(PluginTest):
         for device, packs in ("cpu", 1), ("cuda", 0):
             trainer.accelerator = types.SimpleNamespace(device=torch.device(device), mixed_precision="no")
             self.assertEqual(len(trainer._packs_of_size(group, 8)), packs)
+
+    def test_with_flash_attention_each_group_computes_its_long_prompt_once(self):
+        rows = [row for task in range(8) for row in rewritten(8, turns=1, prompt=4000, reply=256, tasks=1, first=task)]
+        self.enterContext(
+            mock.patch.object(_costs, "estimate", return_value=_costs.Estimate(_costs.WITH_FLASH_ATTENTION, 1024))
+        )
+        for size in 8, 2:
+            sizes = {"per_device_train_batch_size": size, "gradient_accumulation_steps": 64 // size}
+            trainer = self.trainer(small("qwen3").train(), num_generations=8, **sizes)
+            trainer._whole_rollouts = True
+            passes = [one for step in trainer._own_passes(rows, 64 // size, size) for one in step]
+            self.assertEqual([(one.is_pack, len(one.rows)) for one in passes], [(True, 8)] * 8)
+            self.assertEqual([len({row.prompt.tobytes() for row in one.rows}) for one in passes], [1] * 8)
 
     def test_an_accelerator_needs_a_higher_gain_without_flash_attention(self):
         self.enterContext(mock.patch("torch.cuda.get_device_capability", return_value=(9, 0)))

@@ -45,7 +45,7 @@ class Steps(Contract):
 
     def trainer(
         self, settings: list[str], folder: str = MODEL, pack_tokens: int | None = 0, **config: object
-    ) -> Traced:
+    ) -> FocusTrainer:
         args = GRPOConfig(
             str(self.dir),
             use_cpu=True,
