@@ -20,8 +20,8 @@ from focus_rollouts._models import _tree
 from focus_rollouts._rows._sampling import Span
 from focus_rollouts.named import Sets
 from focus_rollouts.plugins import _costs
-from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins._passes import Sorted
+from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins._trl.packing import sorted_by_ids
 from focus_rollouts.plugins.trl import FocusTrainer
 from peft import LoraConfig, PromptTuningConfig
@@ -44,7 +44,11 @@ def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2, first=
             ids = rng.choices(range(4, 260), k=reply + rng.randrange(3))
             mask = [1, 0] + [1] * (len(ids) - 2)
             advantages = [rng.uniform(-1, 1) for _ in ids]
-            rows.append(Sample([*history, 3], ids, mask, [-5.0] * len(ids), advantages, sum(mask), group=str(first), number=number))
+            rows.append(
+                Sample(
+                    [*history, 3], ids, mask, [-5.0] * len(ids), advantages, sum(mask), group=str(first), number=number
+                )
+            )
             history = history + ids + rng.choices(range(4, 260), k=result)
     return rows
 
@@ -111,7 +115,9 @@ class Packing(PluginTest):
             change=change,
             tokens=[shape.numel() for shape in shapes[True]],
             losses=[line["loss"] for line in log],
-            metrics=[{key: value for key, value in line.items() if "time" not in key and "second" not in key} for line in log],
+            metrics=[
+                {key: value for key, value in line.items() if "time" not in key and "second" not in key} for line in log
+            ],
             proof=trainer.pack_proof,
             proof_shapes=shapes[False],
         )
@@ -237,7 +243,11 @@ class Packing(PluginTest):
         for pack_tokens in 0, None:
             trainer, sizes, trained = self.trainer(small("qwen3"), pack_tokens), [], 0
             trainer.accelerator = types.SimpleNamespace(
-                num_processes=3, is_main_process=True, device=torch.device("cpu"), mixed_precision="no", distributed_type="FSDP"
+                num_processes=3,
+                is_main_process=True,
+                device=torch.device("cpu"),
+                mixed_precision="no",
+                distributed_type="FSDP",
             )
             for own in trainer._plan(list(rows), [], 2, 4):
                 steps = [list(map(trainer._inputs, passes)) for passes in own]

@@ -28,7 +28,9 @@ def at_the_top_left(module, query, key, value, tree, *, scaling, **_):
     tree.follow(attention.STEP, 1, key.size(2))
     found = []
     for call in plan.calls(tree.ends, None):
-        for queries, keys in zip(itertools.pairwise(call.start + call.query_bounds), itertools.pairwise(call.key_bounds)):
+        for queries, keys in zip(
+            itertools.pairwise(call.start + call.query_bounds), itertools.pairwise(call.key_bounds)
+        ):
             path = call.keys[slice(*keys)]
             given = query[:, :, slice(*queries)], key[:, :, path], value[:, :, path]
             found.append(

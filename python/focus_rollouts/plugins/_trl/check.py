@@ -120,7 +120,9 @@ class Check:
         return np.asarray(row.mask & np.isclose(sampling["temperature"], self._trainer.temperature))
 
     def _of_all_ranks(self, part: Mapping[str, Any], scores: Scores) -> NDArray[np.float64]:
-        logprobs, *entropies = torch.stack([one.detach().float() for one in scores[:2] if one is not None]).cpu().numpy()
+        logprobs, *entropies = (
+            torch.stack([one.detach().float() for one in scores[:2] if one is not None]).cpu().numpy()
+        )
         sums = np.zeros_like(self._sums)
         for number, row in enumerate(part["samples"]):
             at = np.flatnonzero(self._comparable(row))
@@ -128,7 +130,9 @@ class Check:
                 continue
             kind = _WITH_PICTURES if row.pictures else _PACKED if "packed" in part else _SINGLE
             differences = logprobs[number, at] - row.logprobs[at].astype(np.float64)
-            sums[kind] += _drift.measured(differences, row.sampling[at], entropies[0][number, at] if entropies else None)
+            sums[kind] += _drift.measured(
+                differences, row.sampling[at], entropies[0][number, at] if entropies else None
+            )
         accelerator = self._trainer.accelerator
         if accelerator.num_processes == 1:
             return sums

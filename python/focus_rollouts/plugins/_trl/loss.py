@@ -196,7 +196,9 @@ class RowsTrainer(DealingTrainer):
         proof = self.pack_proof = proof_of(self, packs, lambda rows: self._forward(self.model, self._tensors(rows)))
         if proof and not proof.holds:
             self._pack_tokens = 0
-            self._warn("packs-off", f"FocusTrainer trains on single sequences, because its first pack is wrong: {proof}")
+            self._warn(
+                "packs-off", f"FocusTrainer trains on single sequences, because its first pack is wrong: {proof}"
+            )
 
     def _stop_packing(self, reason: str) -> None:
         self._pack_tokens = 0
