@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"focus/internal/client/weightfiles"
 	"focus/internal/host/hostlimit"
 	"focus/internal/text/pyjson"
 )
@@ -25,6 +26,12 @@ func check(dir fs.FS, memory int64) error {
 	f, err := declaredForm(dir)
 	if err != nil {
 		return err
+	}
+	if weightfiles.IsAdapter(dir) {
+		if _, err := readAdapterConfig(dir); err != nil {
+			return err
+		}
+		f = 0 // merged weights are float32
 	}
 	// The last quarter of the memory is left for the KV cache of requests, and for the rest of the job.
 	if weights := c.weightBytes(f); weights > memory/4*3 {

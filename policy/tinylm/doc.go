@@ -26,6 +26,13 @@
 //
 // It does not train, quantise or stream, and it computes in float32 only.
 //
+// # Adapters
+//
+// A folder with adapter_config.json is a LoRA adapter of peft. It is merged in float32 into the base model that this
+// file names. Its own tokenizer takes the place of the base model's. LoRA, rsLoRA, DoRA of linear layers, rank_pattern,
+// alpha_pattern and modules_to_save are supported. If it changes only one of two tied layers, the other stays as it
+// is, as in training. An unknown setting or an unused tensor is an error.
+//
 // # Arithmetic
 //
 // The kind local of a job and focus serve use fused multiply-add for a model with at least 2^24 weights in its layers.

@@ -7,7 +7,9 @@ import (
 	"hash"
 	"io"
 	"io/fs"
-	"os"
+
+	"focus/internal/client/hub"
+	"focus/internal/client/weightfiles"
 )
 
 // Model is a checkpoint in memory. It is read-only, so several engines can share it.
@@ -33,9 +35,13 @@ type layer struct {
 	down             matrix    // hidden × ff
 }
 
-// Load reads a checkpoint folder in Hugging Face format.
+// Load reads a checkpoint folder in Hugging Face format, or the folder of a LoRA adapter and its base model.
 func Load(dir string) (*Model, error) {
-	m, err := loadFS(os.DirFS(dir))
+	folders, err := hub.Folders(dir)
+	if err != nil {
+		return nil, err
+	}
+	m, err := loadFS(folders)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint %s: %w", dir, err)
 	}
@@ -43,7 +49,8 @@ func Load(dir string) (*Model, error) {
 }
 
 // loadFS reads config.json, the weights and, if present, generation_config.json. The weights are in model.safetensors,
-// or in the files that model.safetensors.index.json names. It does not read the tokenizer and the chat template.
+// or in the files that model.safetensors.index.json names. It merges an adapter into them, if there is one. It
+// does not read the tokenizer and the chat template.
 func loadFS(dir fs.FS) (*Model, error) { return loader{}.load(dir, nil) }
 
 // fusedFrom is the number of weights in its layers from which a model is computed with fused multiply-add. The
@@ -85,29 +92,44 @@ func (l loader) load(dir fs.FS, sum hash.Hash) (*Model, error) {
 	return m, nil
 }
 
-func (m *Model) readWeights(dir fs.FS, sum hash.Hash) error {
-	files, err := openTensorFiles(dir)
+func (m *Model) readWeights(dir fs.FS, sum hash.Hash) (err error) {
+	a, err := openAdapter(dir)
 	if err != nil {
 		return err
 	}
-	r := &reader{tensors: files.tensors, arithmetic: m.arithmetic}
-	m.embed = r.matrix(m.Hidden, part{"model.embed_tokens.weight", m.Vocab})
-	m.norm = r.vector("model.norm.weight", m.Hidden)
-	m.head = m.embed
-	if !m.Tied {
-		m.head = r.matrix(m.Hidden, part{"lm_head.weight", m.Vocab})
+	defer func() { err = errors.Join(err, a.close()) }()
+	names, err := weightfiles.In(dir)
+	if err := cmp.Or(err, a.checkVocabulary(m.Vocab)); err != nil {
+		return err
 	}
-	for i := 0; i < m.Layers && r.err == nil; i++ {
-		m.layers = append(m.layers, m.readLayer(r, i))
+	files, err := openTensorFiles(dir, names...)
+	if err != nil {
+		return err
 	}
+	r := &reader{tensors: files.tensors, adapter: a, arithmetic: m.arithmetic}
+	m.readTensors(r)
 	if r.err == nil && sum != nil {
 		_, r.err = io.Copy(sum, io.MultiReader(files.contents...))
 	}
 	if err := errors.Join(r.err, files.close()); err != nil {
-		return fmt.Errorf("%s: %w", files.name(), err)
+		return fmt.Errorf("%s: %w", a.beside(files.name()), err)
 	}
 	m.rope = m.ropeTable()
-	return nil
+	return a.finish(sum)
+}
+
+func (m *Model) readTensors(r *reader) {
+	ownHead := !m.Tied || r.adapter.untie(r.tensors)
+	r.adapter.replace(r.tensors)
+	m.embed = r.matrix(m.Hidden, part{embedModule + ".weight", m.Vocab})
+	m.norm = r.vector("model.norm.weight", m.Hidden)
+	m.head = m.embed
+	if ownHead {
+		m.head = r.matrix(m.Hidden, part{headModule + ".weight", m.Vocab})
+	}
+	for i := 0; i < m.Layers && r.err == nil; i++ {
+		m.layers = append(m.layers, m.readLayer(r, i))
+	}
 }
 
 func (c *Config) readLayer(r *reader, i int) layer {

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"focus/internal/client/hub"
 	"focus/internal/config/defaults"
 	"focus/internal/turn/replytext"
 	"focus/policy"
@@ -23,7 +24,7 @@ import (
 
 // PolicyConfig configures the embedded policy. The zero value is the embedded model with all defaults.
 type PolicyConfig struct {
-	// Model is a checkpoint of Llama, Qwen3 or dense Granite: its folder, or its name on
+	// Model is a checkpoint or LoRA adapter of Llama, Qwen3 or dense Granite: its folder, or its name on
 	// Hugging Face, such as Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the
 	// embedded model.
 	Model string `yaml:"model"`
@@ -90,7 +91,11 @@ func NewPolicy(c PolicyConfig) (*Policy, error) {
 		if _, err := os.Stat(folder); err != nil {
 			return nil, fmt.Errorf("checkpoint %s: %w; give its folder, or name it under `policy` in a job's keys, which downloads it", c.Model, err)
 		}
-		dir, name = os.DirFS(folder), c.Model
+		folders, err := hub.Folders(folder)
+		if err != nil {
+			return nil, err
+		}
+		dir, name = folders, c.Model
 	}
 	p, err := newPolicy(dir, c)
 	if err != nil {

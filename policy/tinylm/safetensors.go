@@ -24,7 +24,7 @@ type tensor struct {
 	Shape   []int     `json:"shape"`
 	Offsets [2]uint64 `json:"data_offsets"`
 
-	values io.Reader // can be read once
+	values *io.SectionReader
 }
 
 // readHeader returns the tensors of a file, which has a little-endian u64 length, that many bytes of JSON, and the

@@ -18,12 +18,8 @@ type tensorFiles struct {
 	tensors  map[string]tensor
 }
 
-// openTensorFiles opens the safetensors files of a checkpoint and reads their headers. The caller must call close.
-func openTensorFiles(dir fs.FS) (*tensorFiles, error) {
-	names, err := weightfiles.In(dir)
-	if err != nil {
-		return nil, err
-	}
+// openTensorFiles opens safetensors files and reads their headers. The caller must call close.
+func openTensorFiles(dir fs.FS, names ...string) (*tensorFiles, error) {
 	t := &tensorFiles{names: names, tensors: map[string]tensor{}}
 	for _, name := range names {
 		if err := t.add(dir, name); err != nil {

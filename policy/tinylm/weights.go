@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"reflect"
 	"sync"
 
+	"focus/internal/client/hub"
 	"focus/internal/client/weightfiles"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
@@ -36,8 +36,9 @@ func (p *Policy) present() *weights {
 	return p.weights
 }
 
-// LoadWeights replaces the policy's weights with a checkpoint folder of the same model. Running requests end with the
-// old weights, and LoadWeights waits for them. After an error the old weights stay.
+// LoadWeights replaces the policy's weights with a checkpoint folder of the same model, or with a LoRA adapter whose base
+// model is on this machine. Running requests end with the old weights, and LoadWeights waits for them. After an error
+// the old weights stay.
 func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
 	m, err := p.successor(folder, version)
 	if err != nil {
@@ -82,16 +83,17 @@ func (p *Policy) successor(folder string, version rollout.PolicyVersion) (*Model
 	if err != nil {
 		return nil, err
 	}
-	if c.Adapter {
-		return nil, fmt.Errorf("checkpoint %s is a LoRA adapter: merge it into the model for the embedded policy", folder)
-	}
 	if err := c.SameVocabulary(p.Decode); err != nil {
 		return nil, err
 	}
-	if weightfiles.IsAmbiguous(os.DirFS(folder)) {
-		return nil, fmt.Errorf("checkpoint %s has %s, and an index of other files: delete the older of the two", folder, weightfiles.Single)
+	folders, err := hub.Folders(folder)
+	if err != nil {
+		return nil, err
 	}
-	m, err := p.loader.load(os.DirFS(folder), nil)
+	if weightfiles.IsAmbiguous(folders) {
+		return nil, fmt.Errorf("checkpoint %s has %s, and an index of other files: delete the older of the two", folders.Of(weightfiles.Single), weightfiles.Single)
+	}
+	m, err := p.loader.load(folders, nil)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint %s: %w", folder, err)
 	}

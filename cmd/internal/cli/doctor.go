@@ -208,7 +208,11 @@ func writeReport(w io.Writer, dir string, r doctor.Report) error {
 
 // localVerdict says whether the local engine can run a model. It is empty for a folder that has only a tokenizer.
 func localVerdict(dir string) string {
-	err := tinylm.Check(os.DirFS(dir))
+	folders, err := hub.Folders(dir)
+	if err != nil {
+		return "" // the base model of an adapter is not on this machine
+	}
+	err = tinylm.Check(folders)
 	switch {
 	case err == nil:
 		return "The local engine supports this model, and it fits into memory."

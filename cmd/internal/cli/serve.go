@@ -58,6 +58,11 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 			if err != nil {
 				return refused(err)
 			}
+			if model != "" { // an adapter may have the tokenizer of its base model
+				if folder, err = hub.Tokenizer(ctx, folder, nil, nil); err != nil {
+					return refused(errors.Join(err, p.Close()))
+				}
+			}
 			tok, err := newTinyTokenizer(folder)
 			if err != nil {
 				return refused(errors.Join(err, p.Close()))
@@ -90,7 +95,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 		},
 	}
 	c.Flags().StringVar(&addr, "addr", "127.0.0.1:8000", "`host:port` to listen on; port 0 chooses a free port")
-	c.Flags().StringVar(&model, "model", "", "a `checkpoint` of Llama, Qwen3 or dense Granite, instead of the embedded model: its folder, or its name, such as Qwen/Qwen3-0.6B")
+	c.Flags().StringVar(&model, "model", "", "a `checkpoint` or LoRA adapter of Llama, Qwen3 or dense Granite, instead of the embedded model: its folder, or its name, such as Qwen/Qwen3-0.6B")
 	c.Flags().StringVar(&name, "name", "tinylm", "the model `name` that clients use")
 	c.Flags().StringVar(&mode, "logprobs-mode", "raw", "logprobs before (raw) or after (processed) temperature and truncation, as in vLLM")
 	c.Flags().IntVar(&seqs, "max-seqs", 0, "sequences that run at the same time (default 64)")

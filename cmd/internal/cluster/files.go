@@ -14,6 +14,8 @@ import (
 
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
+	"focus/internal/client/hub"
+	"focus/internal/client/weightfiles"
 )
 
 // partBytes is how much of a file one call carries.
@@ -80,21 +82,38 @@ func hashFile(path string, content io.Writer) (sum, int64, error) {
 	return sum(h.Sum(nil)), n, errors.Join(err, f.Close())
 }
 
-// putModel copies the files of a model's folder that a policy reads.
+// putModel copies the files of a model's folder that a policy reads. The weights of an adapter include its base model.
 func (s fileStore) putModel(m job.Model) ([]file, error) {
 	if m.Folder == "" {
 		return nil, nil
 	}
 	patterns := []string{"tokenizer*.json", "chat_template.*", "additional_chat_templates/*.jinja", "config.json", "generation_config.json"}
-	if m.Weights {
-		patterns = append(patterns, "*.safetensors", "*.safetensors.index.json")
+	if !m.Weights {
+		return s.putMatching(m.Folder, patterns)
 	}
+	patterns = append(patterns, "*.safetensors", "*.safetensors.index.json")
+	folders, err := hub.Folders(m.Folder)
+	if err != nil {
+		return nil, err
+	}
+	if folders.Base == "" {
+		return s.putMatching(m.Folder, patterns)
+	}
+	base, errBase := s.putMatching(folders.Base, patterns)
+	for i := range base {
+		base[i].Path = weightfiles.BaseCopy + "/" + base[i].Path
+	}
+	own, err := s.putMatching(m.Folder, append(patterns, weightfiles.AdapterConfig))
+	return append(own, base...), errors.Join(errBase, err)
+}
+
+func (s fileStore) putMatching(dir string, patterns []string) ([]file, error) {
 	var paths []string
 	for _, pattern := range patterns {
-		found, _ := fs.Glob(os.DirFS(m.Folder), pattern) // the patterns are valid
+		found, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
 		paths = append(paths, found...)
 	}
-	return s.put(m.Folder, paths)
+	return s.put(dir, paths)
 }
 
 func (o *Owner) sendFile(ctx context.Context, p filePart) (queue.Parcel, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/job"
+	"focus/internal/testkit/weightstest"
 	"focus/policy/tinylm"
 )
 
@@ -34,6 +35,25 @@ func TestAFileOfSeveralPartsArrivesWhole(t *testing.T) {
 	got, err := os.ReadFile(filepath.Join(dir, f.Path))
 	assert.NoError(t, err)
 	assert.Equal(t, f.SHA256, sha256.Sum256(got))
+}
+
+func TestWorkersGetTheBaseModelOfAnAdapter(t *testing.T) {
+	base := weightstest.Changed(t, tinylm.Bundled(), 11, 0)
+	adapter := weightstest.Adapter(t, base)
+	version := func(folder string) any {
+		p, err := tinylm.NewPolicy(tinylm.PolicyConfig{Model: folder})
+		require.NoError(t, err)
+		require.NoError(t, p.Close())
+		return p.Version()
+	}
+	want := version(adapter)
+	store := fileStore(t.TempDir())
+	files, err := store.putModel(job.Model{Folder: adapter, Weights: true})
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(base))
+	dir := t.TempDir()
+	require.NoError(t, fetch(dir, files, func(p filePart) ([]byte, error) { return os.ReadFile(store.path(p.SHA256)) }))
+	assert.Equal(t, want, version(dir))
 }
 
 func TestWorkersGetACheckpointInSeveralFiles(t *testing.T) {

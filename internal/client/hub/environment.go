@@ -29,9 +29,11 @@ type client struct {
 	// token may be empty. tokenFrom says where the user has written it.
 	token, tokenFrom string
 	offline          bool
-	notice           io.Writer
-	warnings         *notice.Channel
-	http             *http.Client
+	// whyOffline ends the error about a file that the cache lacks.
+	whyOffline string
+	notice     io.Writer
+	warnings   *notice.Channel
+	http       *http.Client
 	// pause is the wait before a second try. A request ends when no byte arrives for the time
 	// of stall.
 	pause, stall time.Duration
@@ -44,6 +46,7 @@ func fromEnvironment(progress io.Writer, warnings *notice.Channel) (*client, err
 		offline:  isTrue(cmp.Or(os.Getenv("HF_HUB_OFFLINE"), os.Getenv("TRANSFORMERS_OFFLINE"))),
 		notice:   progress, warnings: warnings.Or(progress), pause: time.Second, stall: time.Minute,
 	}
+	c.whyOffline = "HF_HUB_OFFLINE is set: unset it, or name a folder"
 	if progress == nil {
 		c.notice = io.Discard
 	}

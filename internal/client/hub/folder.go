@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/client/weightfiles"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/suggest"
 	"focus/internal/text/lazyregexp"
@@ -18,25 +19,45 @@ import (
 
 // Tokenizer returns the folder with the tokenizer, the chat template and the configuration
 // of a model. The model is a folder or a name. progress gets a line about each long download, and
-// the warnings if their channel is nil. It can be nil too.
+// the warnings if their channel is nil. It can be nil too. An adapter without a tokenizer has that of its base model.
 func Tokenizer(ctx context.Context, model string, progress io.Writer, warnings *notice.Channel) (string, error) {
-	return folder(ctx, model, progress, warnings, nil)
+	connect := func() (*client, error) { return fromEnvironment(progress, warnings) }
+	folder, err := find(ctx, model, nil, connect)
+	if err != nil || exists(filepath.Join(folder, tokenizerFile)) {
+		return folder, err
+	}
+	folders, err := withBase(ctx, folder, nil, connect)
+	return folders.Of(tokenizerFile), err
 }
 
-// Checkpoint is [Tokenizer] for a folder that also has the weights.
+// Checkpoint is [Tokenizer] for a folder that also has the weights. For an adapter it also gets the base model, which
+// [Folders] then finds.
 func Checkpoint(ctx context.Context, model string, progress io.Writer, warnings *notice.Channel, accept Accept) (string, error) {
-	return folder(ctx, model, progress, warnings, accept)
+	connect := func() (*client, error) { return fromEnvironment(progress, warnings) }
+	return find(ctx, model, func(folder string) error {
+		if !weightfiles.IsAdapter(os.DirFS(folder)) {
+			return accept(os.DirFS(folder))
+		}
+		_, err := withBase(ctx, folder, accept, connect)
+		return err
+	}, connect)
 }
 
 // Accept can refuse a model by its configuration, before any weights are downloaded.
 type Accept func(folder fs.FS) error
 
-func (a Accept) checked(folder string) (string, error) {
-	if a == nil {
+// checker is [Accept] for the path of a folder. It is nil if no weights are needed.
+type checker func(folder string) error
+
+func (check checker) checked(folder string) (string, error) {
+	if check == nil {
 		return folder, nil
 	}
-	return folder, a(os.DirFS(folder))
+	return folder, check(folder)
 }
+
+// connector makes a client. A folder needs none.
+type connector func() (*client, error)
 
 // LocalTokenizers returns the folders of this machine that have a tokenizer of a model: the folder of that name,
 // and every revision in the cache. It asks no hub.
@@ -44,6 +65,11 @@ func LocalTokenizers(model string) []string {
 	folders := cachedRevisions(model)
 	if path, err := expandHome(model); err == nil {
 		folders = slices.Insert(folders, 0, path)
+	}
+	for i, folder := range folders {
+		if both, err := Folders(folder); err == nil {
+			folders[i] = both.Of(tokenizerFile)
+		}
 	}
 	return slices.DeleteFunc(folders, func(folder string) bool {
 		info, err := os.Stat(filepath.Join(folder, tokenizerFile))
@@ -68,7 +94,7 @@ func cachedRevisions(model string) (folders []string) {
 	return folders
 }
 
-func folder(ctx context.Context, model string, progress io.Writer, warnings *notice.Channel, accept Accept) (string, error) {
+func find(ctx context.Context, model string, accept checker, connect connector) (string, error) {
 	path, err := expandHome(model)
 	if err != nil {
 		return "", err
@@ -86,7 +112,7 @@ func folder(ctx context.Context, model string, progress io.Writer, warnings *not
 	if !ok {
 		return "", fmt.Errorf("there is no folder %s: name a folder, or a model such as Qwen/Qwen3-0.6B%s", model, similar(path))
 	}
-	c, err := fromEnvironment(progress, warnings)
+	c, err := connect()
 	if err != nil {
 		return "", err
 	}

@@ -22,11 +22,12 @@ var smallFiles = lazyregexp.New(`^(tokenizer\.json|tokenizer_config\.json|chat_t
 	`additional_chat_templates/\w[\w.-]*\.jinja|config\.json|generation_config\.json)$`)
 
 // folder returns the folder of a model with all small files. Unless accept is nil, it has the weights too.
-func (c *client) folder(ctx context.Context, n name, accept Accept) (string, error) {
+func (c *client) folder(ctx context.Context, n name, accept checker) (string, error) {
 	r := c.repo(n)
 	commit := r.commit(n.revision)
 	complete := func(commit string) bool {
-		return r.has(commit, tokenizerFile) && (accept == nil || r.hasWeights(commit))
+		isAdapter := r.has(commit, weightfiles.AdapterConfig, weightfiles.AdapterWeights)
+		return isAdapter || r.has(commit, tokenizerFile) && (accept == nil || r.hasWeights(commit))
 	}
 	names := r.names(commit)
 	if names == nil {
@@ -48,11 +49,14 @@ func (c *client) folder(ctx context.Context, n name, accept Accept) (string, err
 		}
 		commit, names = found, all
 	}
-	if !slices.Contains(names, tokenizerFile) {
+	if !slices.Contains(names, tokenizerFile) && !isAdapter(names) {
 		return "", fmt.Errorf("%s has no %s, and focus reads no other tokenizer. In Python, AutoTokenizer.from_pretrained(%q).save_pretrained(FOLDER) can write one; then name that folder",
 			n.repo, tokenizerFile, n.repo)
 	}
 	small := slices.DeleteFunc(slices.Clone(names), func(f string) bool { return !smallFiles.MatchString(f) })
+	if isAdapter(names) {
+		small = append(small, weightfiles.AdapterConfig)
+	}
 	if err := c.downloadAbsent(ctx, n, commit, small...); err != nil {
 		return "", err
 	}
@@ -63,8 +67,17 @@ func (c *client) folder(ctx context.Context, n name, accept Accept) (string, err
 	return folder, c.downloadWeights(ctx, n, commit, names)
 }
 
+// isAdapter reports whether a repository with files of these names has an adapter, and no whole model.
+func isAdapter(names []string) bool {
+	has := func(name string) bool { return slices.Contains(names, name) }
+	return has(weightfiles.AdapterConfig) && has(weightfiles.AdapterWeights) && !has(weightfiles.Single) && !has(weightfiles.Index)
+}
+
 // downloadWeights gets the weights of a model that has files of these names.
 func (c *client) downloadWeights(ctx context.Context, n name, commit string, names []string) error {
+	if isAdapter(names) {
+		return c.downloadAbsent(ctx, n, commit, weightfiles.AdapterWeights)
+	}
 	if slices.Contains(names, weightfiles.Single) {
 		return c.downloadAbsent(ctx, n, commit, weightfiles.Single)
 	}

@@ -21,7 +21,7 @@ import (
 // the token, and the client of net/http would send it to subdomains.
 func (c *client) send(ctx context.Context, n name, method, path string, offset int64) (*http.Response, error) {
 	if c.offline {
-		return nil, fmt.Errorf("the cache %s does not have all files of %s, and HF_HUB_OFFLINE is set: unset it, or name a folder", c.cache, n.repo)
+		return nil, fmt.Errorf("the cache %s does not have all files of %s, and %s", c.cache, n.repo, c.whyOffline)
 	}
 	address := c.endpoint + path
 	for range 10 {

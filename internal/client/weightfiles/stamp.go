@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"focus/rollout"
@@ -26,7 +27,7 @@ var ErrChanged = errors.New("its files have changed or cannot be read")
 // Stamp recognises the weights in a folder later. It has two hashes, with a plus between them. The first is of the
 // names, sizes and times of the files with weights. The second is of evenly spread samples of their bytes, and of the
 // settings beside them: it shows a write that has left the time as it was. So the cost depends on the number of files,
-// and not on their size.
+// and not on their size. An adapter whose base model is a folder has a third hash, which is the second of that folder.
 //
 // Owners, modes and inodes are left out, because they change when a volume is mounted into a new pod. Trainers keep
 // stamps in their checkpoints. Those of focus 0.7.0 have only the first hash.
@@ -34,6 +35,18 @@ type Stamp string
 
 // StampOf returns the stamp of a folder. It is empty if the folder has no weights, or if they cannot be read.
 func StampOf(dir string) Stamp {
+	own := stampOfFiles(dir)
+	base, err := BaseOf(dir)
+	if own == "" || err != nil {
+		return own
+	}
+	if _, content, found := strings.Cut(string(stampOfFiles(base)), "+"); found {
+		return own + Stamp("+"+content)
+	}
+	return own
+}
+
+func stampOfFiles(dir string) Stamp {
 	weights, _ := fs.Glob(os.DirFS(dir), "*.safetensors") // the pattern is valid
 	if len(weights) == 0 {
 		return ""
@@ -48,7 +61,7 @@ func StampOf(dir string) Stamp {
 		times = rollout.DeriveID(times, name, fmt.Sprint(info.Size(), info.ModTime().UnixNano()))
 	}
 	// These files say which tensors are loaded, and how they count. An adapter's alpha scales all of it.
-	for _, name := range []string{"config.json", "adapter_config.json", Index} {
+	for _, name := range []string{"config.json", AdapterConfig, Index} {
 		if _, err := sample(content, dir, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return ""
 		}
@@ -59,8 +72,10 @@ func StampOf(dir string) Stamp {
 // Check returns [ErrChanged] unless the folder still has this stamp.
 func (s Stamp) Check(dir string) error {
 	now := StampOf(dir)
-	times, _, _ := strings.Cut(string(now), "+")
-	if now == "" || s != now && s != Stamp(times) {
+	// Only the hashes that both have count. A server has its own base model, which need not be on this machine.
+	old, present := strings.Split(string(s), "+"), strings.Split(string(now), "+")
+	n := min(len(old), len(present))
+	if now == "" || !slices.Equal(old[:n], present[:n]) {
 		return fmt.Errorf("checkpoint %s: %w", dir, ErrChanged)
 	}
 	return nil

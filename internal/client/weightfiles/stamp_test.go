@@ -51,6 +51,19 @@ func TestAStampShowsOtherWeights(t *testing.T) {
 	}
 }
 
+func TestTheStampOfAnAdapterShowsAnotherBaseModel(t *testing.T) {
+	dir, base := t.TempDir(), t.TempDir()
+	writeAt(t, filepath.Join(dir, AdapterWeights), 0, "update")
+	writeAt(t, filepath.Join(dir, AdapterConfig), 0, `{"base_model_name_or_path": "`+base+`"}`)
+	withoutBase := StampOf(dir)
+	writeAt(t, filepath.Join(base, Single), 0, "weights")
+	stamp := StampOf(dir)
+	require.NoError(t, stamp.Check(dir))
+	writeAt(t, filepath.Join(base, Single), 0, "W")
+	require.ErrorIs(t, stamp.Check(dir), ErrChanged)
+	require.NoError(t, withoutBase.Check(dir), "earlier releases have stored such stamps")
+}
+
 func TestTheStampOfAnEarlierReleaseStillHolds(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, Single)

@@ -13,6 +13,7 @@ import (
 
 	"focus/cmd/internal/job"
 	"focus/internal/client/hub"
+	"focus/internal/client/weightfiles"
 	"focus/policy"
 	"focus/policy/server"
 	"focus/policy/tinylm"
@@ -62,6 +63,9 @@ func RunsLocally(model string) hub.Accept {
 		}
 		if err == nil {
 			return nil
+		}
+		if weightfiles.IsAdapter(folder) {
+			return fmt.Errorf("the local engine cannot run the adapter %s: %w\nSave the result of peft's merge_and_unload and use that, or start vLLM with --enable-lora and --lora-modules", model, err)
 		}
 		return fmt.Errorf("the local engine cannot run %s: %w\nStart a server with `%s`, and use {kind: server, url: \"http://127.0.0.1:8000\"}",
 			model, err, serverCommand(model))
