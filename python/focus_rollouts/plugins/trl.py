@@ -36,7 +36,7 @@ from ._samples import Sample, scored
 from ._settings import warn_of_unknown
 from ._trl.all_ranks import AllRanks, advice, all_ranks_problems
 from ._trl.check import Check
-from ._trl.lora import MergedLora
+from ._trl.lora import MergedLora, refuse_frozen
 from ._trl.loss import RowsTrainer
 from ._trl.metrics import add_to_table, completions_of, metrics_of_job, weights_of_rewards
 from ._trl.packing import hindrance, unpackable
@@ -253,6 +253,7 @@ class FocusTrainer(RowsTrainer):
         resume_from_checkpoint: The folder of a checkpoint, or True for the last one in `output_dir`.
         args, more: The other arguments of `GRPOTrainer.train`.
         """
+        refuse_frozen(self.model)
         folder = get_last_checkpoint(self.args.output_dir) if resume_from_checkpoint is True else resume_from_checkpoint
         self._after = None
         if self._pack_tokens != 0:  # An earlier evaluation has seen the model before `train` replaced its kernels.

@@ -13,11 +13,12 @@ import two_ranks
 from datasets import Dataset
 from focus_rollouts import JobError, arrays, info, old_logprobs, trainable, weighted
 from focus_rollouts.plugins._jobfile import JobFile
-from focus_rollouts.plugins._trl.loss import RowsTrainer
 from focus_rollouts.plugins._passes import Sorted
+from focus_rollouts.plugins._trl.lora import MergedLora
+from focus_rollouts.plugins._trl.loss import RowsTrainer
 from focus_rollouts.plugins._trl.settings import KNOWN, settings_of, warn_of_ratios
 from focus_rollouts.plugins.trl import FocusTrainer
-from peft import IA3Config, LoraConfig, get_peft_model
+from peft import IA3Config, LoraConfig, PeftModel, get_peft_model
 from plugged import (
     BROKEN,
     BY_TOKEN,
@@ -462,6 +463,33 @@ class TRLPluginTest(PluginTest):
                 torch.testing.assert_close(
                     frozen, {name: p for name, p in load().named_parameters() if name in frozen}, rtol=0, atol=0
                 )
+
+    def test_a_small_update_of_a_model_in_bfloat16_reaches_the_sampler(self):
+        def tuned(dtype, use_dora):
+            torch.manual_seed(0)
+            model = get_peft_model(load().bfloat16().to(dtype), LoraConfig(target_modules="all-linear", use_dora=use_dora))
+            for name, weights in model.named_parameters():
+                if "lora_B" in name:
+                    weights.data.copy_(torch.randn(weights.shape).sign() * 3e-5)  # as after three steps at 1e-5
+            return model
+
+        for use_dora in (False, True):
+            with self.subTest(use_dora=use_dora):
+                model, exact = tuned(torch.bfloat16, use_dora), tuned(torch.float32, use_dora)
+                exact.load_state_dict(model.state_dict())
+                MergedLora(self.trainer(set=["policy=tinylm"], model=model, tasks=TASKS)).save(self.dir / "merged")
+                saved = load(self.dir / "merged").state_dict()
+                torch.testing.assert_close(saved, exact.merge_and_unload().state_dict(), rtol=1e-5, atol=1e-8)
+
+    def test_a_model_without_a_trainable_weight_stops_before_it_samples(self):
+        get_peft_model(load(), LoraConfig(target_modules=["k_proj"])).save_pretrained(self.dir / "adapter")
+        for text, model in [
+            ("is_trainable=True", PeftModel.from_pretrained(load(), self.dir / "adapter")),
+            ("requires_grad_", PeftModel.from_pretrained(load(), self.dir / "adapter").merge_and_unload()),
+        ]:
+            with self.subTest(text), self.assertRaisesRegex(ValueError, text):
+                self.trainer(model=model, tasks=TASKS, beta=0.1).train()
+        self.assertEqual(list(self.dir.rglob("train-1")), [])
 
     def test_adapters_that_cannot_be_merged(self):
         for text, peft in [

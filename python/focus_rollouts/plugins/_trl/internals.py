@@ -7,9 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from functools import partial
 from typing import TYPE_CHECKING, Any
+from unittest import mock
 
 from trl import GRPOTrainer
 from trl.chat_template_utils import _SUPPORTS_PARSE_RESPONSE_TOOLS as CASTS_ARGUMENTS
+from trl.generation import vllm_generation
 from trl.generation.vllm_generation import VLLMGeneration
 from trl.trainer.grpo_config import GRPOConfig
 from trl.trainer.grpo_trainer import (
@@ -129,6 +131,7 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     def __init__(self, *args: Any, **more: Any) -> None:
         _require(GRPOTrainer, _USED_METHODS)
         _require(VLLMGeneration, ["_init_vllm", "_iter_named_params"])
+        _require(vllm_generation, ["_merge_lora"])
         if "_internal_call" not in inspect.signature(GRPOTrainer.save_model).parameters:
             raise _refused("save_model lacks _internal_call")
         super().__init__(*args, **more)
@@ -204,13 +207,16 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
 
 
 class SentWeights(VLLMGeneration):  # type: ignore[misc, unused-ignore]
-    """Yields the names and weights that TRL would send to vLLM."""
+    """Yields the names and weights that TRL would send to vLLM, but those with an adapter in float32."""
 
     def _init_vllm(self) -> None:
         """Replaces TRL's start of vLLM, because only the weights are needed."""
 
     def __iter__(self) -> Iterator[tuple[str, torch.Tensor]]:
-        yield from self._iter_named_params()
+        # TRL merges in the type of the weight that it passes, and bfloat16 would round a small update away.
+        merge = vllm_generation._merge_lora
+        with mock.patch.object(vllm_generation, "_merge_lora", lambda layer, weight: merge(layer, weight.float())):
+            yield from self._iter_named_params()
 
 
 def wake(generation: VLLMGeneration) -> None:

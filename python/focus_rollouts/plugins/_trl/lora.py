@@ -1,14 +1,17 @@
-"""Saves a LoRA model as an ordinary one, which the job's own policy can load."""
+"""Saves a LoRA model as an ordinary one, which the job's own policy can load, and refuses a frozen model."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
+
+from accelerate.utils import is_peft_model
 
 from .._jobfile import refuse
 from .internals import SentWeights
 
 if TYPE_CHECKING:
     from peft import PeftModel
+    from transformers import PreTrainedModel
     from trl import GRPOTrainer
 
 # These options of LoraConfig cannot be saved as merged weights. Their effect is not a change of the base model's
@@ -17,7 +20,7 @@ _NOT_MERGED = ("lora_bias", "trainable_token_indices", "layer_replication", "alo
 
 
 class MergedLora(SentWeights):
-    """The weights of a LoRA model with its adapter merged in, as TRL would send them to vLLM.
+    """The weights of a LoRA model with its adapter merged in. The merged ones are float32.
 
     TRL adds the adapter to a copy of each weight. peft's `merge_adapter` would leave rounding errors in the frozen
     weights.
@@ -38,6 +41,16 @@ class MergedLora(SentWeights):
         if writes:
             self.model.get_base_model().save_pretrained(folder, state_dict=weights)
             self.processing_class.save_pretrained(folder)
+
+
+def refuse_frozen(model: PreTrainedModel | PeftModel) -> None:
+    """Refuses a model in which no weight can change. TRL may train it to the end, and even log a norm of the gradient."""
+    advice = (
+        "load the adapter with PeftModel.from_pretrained(model, folder, is_trainable=True)"
+        if is_peft_model(model)
+        else "call requires_grad_(True) on the layers to train, or pass a peft_config"
+    )
+    refuse("TRL", {f"the model has no trainable weight: {advice}": not any(p.requires_grad for p in model.parameters())})
 
 
 def _problems(model: PeftModel) -> dict[str, object]:
