@@ -467,7 +467,9 @@ class TRLPluginTest(PluginTest):
     def test_a_small_update_of_a_model_in_bfloat16_reaches_the_sampler(self):
         def tuned(dtype, use_dora):
             torch.manual_seed(0)
-            model = get_peft_model(load().bfloat16().to(dtype), LoraConfig(target_modules="all-linear", use_dora=use_dora))
+            model = get_peft_model(
+                load().bfloat16().to(dtype), LoraConfig(target_modules="all-linear", use_dora=use_dora)
+            )
             for name, weights in model.named_parameters():
                 if "lora_B" in name:
                     weights.data.copy_(torch.randn(weights.shape).sign() * 3e-5)  # as after three steps at 1e-5

@@ -50,7 +50,9 @@ def refuse_frozen(model: PreTrainedModel | PeftModel) -> None:
         if is_peft_model(model)
         else "call requires_grad_(True) on the layers to train, or pass a peft_config"
     )
-    refuse("TRL", {f"the model has no trainable weight: {advice}": not any(p.requires_grad for p in model.parameters())})
+    refuse(
+        "TRL", {f"the model has no trainable weight: {advice}": not any(p.requires_grad for p in model.parameters())}
+    )
 
 
 def _problems(model: PeftModel) -> dict[str, object]:
