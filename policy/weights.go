@@ -2,9 +2,10 @@ package policy
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
+
+	"focus/policy/internal/rounding"
 )
 
 // Weights help to notice that a model is another one than before under the same name and version.
@@ -18,14 +19,8 @@ type Weights struct {
 	ConfigHash string `json:"config_sha256,omitempty"`
 }
 
-const (
-	// maxDrift is the largest mean difference of the logprobs of a text, in nats, that rounding can
-	// explain. Engines that compute with bf16 differ by up to 0.1 to 0.4 for single ids, and by much
-	// less for most ids. A mean above 0.1 is only possible if most ids were such exceptions.
-	maxDrift = 0.1
-	// minDrift is the number of ids from which on a few exceptions do not change the mean much.
-	minDrift = 32
-)
+// minDrift is the number of ids from which on a few exceptions do not decide a comparison of logprobs.
+const minDrift = 32
 
 // Changed says why the weights cannot be those of now. It is empty if nothing shows a difference.
 func (w Weights) Changed(now Weights) string {
@@ -39,12 +34,8 @@ func (w Weights) Changed(now Weights) string {
 	if n < minDrift || n != len(now.Logprobs) {
 		return ""
 	}
-	sum := 0.0
-	for i, old := range w.Logprobs {
-		sum += math.Abs(float64(old - now.Logprobs[i]))
-	}
-	if mean := sum / float64(n); mean > maxDrift {
-		return fmt.Sprintf("its name is the same, but not its weights: the logprobs of a fixed text differ by %.2f on average, and rounding explains at most %g", mean, maxDrift)
+	if d := rounding.Distance(w.Logprobs, now.Logprobs); d > rounding.Limit {
+		return fmt.Sprintf("its name is the same, but not its weights: the logprobs of a fixed text differ by %.2f on average, and rounding explains at most %g", d, rounding.Limit)
 	}
 	return ""
 }

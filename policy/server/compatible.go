@@ -3,14 +3,9 @@ package server
 import (
 	"errors"
 	"fmt"
-	"math"
 
-	"focus/policy"
+	"focus/policy/internal/rounding"
 )
-
-// maxRoundingDistance is the largest mean difference between two servers' logprobs of one text, in nats, that rounding
-// can explain.
-const maxRoundingDistance = 0.1
 
 // checkMatches returns an error if a replica differs from the capabilities of the job so much that its replies must
 // not go into the same data set.
@@ -18,10 +13,10 @@ func (s *probeResult) checkMatches(want *Capabilities) error {
 	// SGLang can give its model another name with new weights. That is allowed if this replica and the others can
 	// score the fixed text, so that their logprobs can be compared.
 	mayHaveOtherName := s.id.Dialect.Renames && s.Score && want.Score
-	switch d := meanDistance(s.Loaded.Logprobs, want.Loaded.Logprobs); {
+	switch d := rounding.Distance(s.Loaded.Logprobs, want.Loaded.Logprobs); {
 	case s.Model != want.Model && !mayHaveOtherName:
 		return fmt.Errorf("has the model %q, but the job has %q; all replicas must serve the same one", s.Model, want.Model)
-	case s.Weights == want.Weights && !s.label.Trained && d > maxRoundingDistance:
+	case s.Weights == want.Weights && !s.label.Trained && d > rounding.Limit:
 		// The replica has the same label as the others, so its rows would get the same version from other weights. A
 		// replica with another label is only stale, and is not refused.
 		return fmt.Errorf("has another model or other weights than the job's %q: the logprobs of a fixed text differ by %.2f on average; load the same checkpoint", want.Model, d)
@@ -33,15 +28,6 @@ func (s *probeResult) checkMatches(want *Capabilities) error {
 		return errors.New("cannot score a prompt, but the other replicas can; start it like them")
 	}
 	return nil
-}
-
-// meanDistance returns the mean absolute difference between two lists of logprobs, over the length of the shorter one.
-func meanDistance(a, b policy.Logprobs) (mean float64) {
-	n := min(len(a), len(b))
-	for i := range n {
-		mean += math.Abs(float64(a[i]-b[i])) / float64(n)
-	}
-	return mean
 }
 
 // checkCompatible returns an error if a probed replica is not like the others. Its logprobs can only show that it has

@@ -11,6 +11,7 @@ import (
 
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	"focus/policy/internal/rounding"
 	"focus/rollout"
 )
 
@@ -110,7 +111,7 @@ func (p *probe) checkStopIDs(ctx context.Context) error {
 }
 
 // weightsText is scored to notice other weights. It has what models are trained to write: an
-// explanation, a calculation and code.
+// explanation, a calculation and code. Runs store its logprobs, so it must not change.
 const weightsText = `A train leaves at 9:40 and needs 2 hours and 35 minutes. When does it arrive?
 
 Let us think step by step. 40 + 35 = 75 minutes, which is 1 hour and 15 minutes. So the train arrives at 12:15.
@@ -248,7 +249,7 @@ func (p *probe) checkRank(ctx context.Context, index int) error {
 		return err
 	}
 	// All ranks have one label, so the rows of this one would get the version of other weights.
-	if d := meanDistance(got.Logprobs[1:], p.Loaded.Logprobs); d > maxRoundingDistance {
+	if d := rounding.Distance(got.Logprobs[1:], p.Loaded.Logprobs); d > rounding.Limit {
 		return fmt.Errorf("its rank %d has other weights than its rank 0: the logprobs of a fixed text differ by %.2f on average; load the checkpoint again", index, d)
 	}
 	return nil

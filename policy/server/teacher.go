@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"focus/internal/fault/notice"
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	"focus/policy/internal/rounding"
 	"focus/rollout"
 )
 
@@ -192,8 +194,8 @@ func (t *teacher) findMismatch(ctx context.Context, k *rank) (string, error) {
 	if ref == first && !slices.ContainsFunc(ref.origins, now.mayBeFrom) {
 		return fmt.Sprintf("it has loaded %s instead of %s", loadedFolder(now.Loaded), loadedFolder(ref.origins[0])), nil
 	}
-	if d := meanDistance(now.logprobs, ref.logprobs); d > maxRoundingDistance {
-		return fmt.Sprintf("the logprobs of a fixed text differ by %.2f on average, and rounding explains at most %g", d, maxRoundingDistance), nil
+	if d := rounding.Distance(now.logprobs, ref.logprobs); d > rounding.Limit {
+		return fmt.Sprintf("the logprobs of a fixed text differ by %.2f on average, and rounding explains at most %g", d, rounding.Limit), nil
 	}
 	t.warnOfCloseWeights(k, ref, now)
 	k.identity.last = now
@@ -228,6 +230,15 @@ func (t *teacher) warnOfCloseWeights(k *rank, ref *reference, now weightsSnapsho
 	if last.logprobs != nil && shift > minShift && meanDistance(now.logprobs, last.logprobs) < shift/4 {
 		t.warnOfServer(notice.TeacherWeights, r, "keeps giving a fixed text slightly other logprobs than at the start, which rounding can explain. "+caveat)
 	}
+}
+
+// meanDistance returns the mean absolute difference between two lists of logprobs, over the length of the shorter one.
+func meanDistance(a, b policy.Logprobs) (mean float64) {
+	n := min(len(a), len(b))
+	for i := range n {
+		mean += math.Abs(float64(a[i]-b[i])) / float64(n)
+	}
+	return mean
 }
 
 // takeSnapshot has a rank score the fixed text, and asks its replica for the folder and the label of its weights. It reads

@@ -67,6 +67,14 @@ func meanDifference(a, b []prediction) (mean float64) {
 	return mean
 }
 
+func logprobsOf(all []prediction) []float64 {
+	logprobs := make([]float64, len(all))
+	for i, one := range all {
+		logprobs[i] = one.logprob
+	}
+	return logprobs
+}
+
 // maxReference is the size in bytes of the largest checkpoint that focus runs in its local engine to check the servers.
 const maxReference = 1 << 30
 

@@ -59,7 +59,7 @@ func (r *replica) identify(ctx context.Context) error {
 	}
 	r.oldVersion, err = r.version(ctx)
 	if errors.Is(err, errNoRoute) {
-		return fmt.Errorf("%w; start vLLM with VLLM_SERVER_DEV_MODE=1, or focus serve with --allow-weights", err)
+		return fmt.Errorf("%w; start vLLM 0.27 or later with VLLM_SERVER_DEV_MODE=1, or focus serve with --allow-weights", err)
 	}
 	if err != nil {
 		return err
