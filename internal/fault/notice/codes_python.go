@@ -53,6 +53,9 @@ var (
 	_ = define("packs-repeat",
 		"`FocusTrainer` packs its training sequences, and still computes many shared tokens more than once.",
 		"Raise `pack_tokens` if the warning advises it. Otherwise, see `focus help rows-repeat`.")
+	_ = define("packs-off",
+		"The trainer computes single sequences instead of packs, so it computes shared tokens more than once. Its results are still right.",
+		"Remove the cause that the warning names, or ignore this warning. See `focus help reference/trainers`.")
 	_ = define("sampler-blocked",
 		"The trainer's model cannot sample, because your code holds the thread that they share.",
 		"If that code waits for the model, use an asynchronous client, or put the code into a file.")

@@ -1,4 +1,4 @@
-"""Context managers that change how a transformers model computes. Only `_trl` and its `_sampler` use them."""
+"""Context managers that change how a transformers model computes."""
 
 from __future__ import annotations
 

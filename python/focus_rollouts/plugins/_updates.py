@@ -1,7 +1,7 @@
 """Keeps folds and trees from changing how a trainer optimises. An update is one step of its optimizer.
 
 1. A batch makes as many updates as it would make without folds or trees.
-2. A batch of plain groups is left to the trainer.
+2. A batch of plain groups is left to the trainer, unless that would keep them from sharing their prompts in packs.
 3. In any other batch, a rollout stays in one update. So does a group, if there are enough groups.
 4. Where the trainer averages over tokens, a token counts by its weight. Where it averages over sequences, a rollout
    counts once.

@@ -49,6 +49,7 @@ from ._verl import updates as _updates
 from ._verl.asynchronous import FIGURES, SEQUENCE, Asynchronous
 from ._verl.carried import Carried
 from ._verl.defaults import defaults_of
+from ._verl.packs import Packs
 from ._verl.rehearsal import rehearse
 from ._verl.settings import (
     SPELLING,
@@ -135,7 +136,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self._asynchronous: Asynchronous | None = None  # `_training` sets it for an asynchronous trainer.
         self._row_with_arrays: list[Row] = []
         self._calls_of_workers = itertools.count()
-        self._updates = _updates.Updates(file)
+        self._packs = Packs(self._player)
+        self._updates = _updates.Updates(file, self._packs)
         self._must_rehearse = bool(own.get("rehearse"))
         self._step = -1
         self._trained = Means()
@@ -268,6 +270,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         keys = file.served(
             servers, model.tokenizer_path or model.path, variables, min(longest, rollout.max_model_len or longest)
         )
+        if self._packs.has_begun and not file.has("warnings.rows-repeat"):  # That warning advises packs.
+            keys["warnings.rows-repeat"] = "ignore"
         return keys | self._playing_keys(partition)
 
     def _playing_keys(self, partition: str) -> dict[str, Any]:

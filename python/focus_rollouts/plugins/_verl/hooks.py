@@ -11,6 +11,7 @@ from verl.utils.debug import marked_timer
 from .._jobfile import refuse
 from .._player import Player
 from .images import image_problems
+from .packs import Packs
 from .updates import HasUpdates, critic_problems
 
 if TYPE_CHECKING:
@@ -23,6 +24,7 @@ class Manager(HasUpdates, Protocol):
     """The part of `FocusManager` that the hooks use."""
 
     _player: Player
+    _packs: Packs
 
     def _training(self, trainer: PPOTrainer) -> AbstractContextManager[None]: ...
 
@@ -59,6 +61,7 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> No
         if agent_loop_manager._player.file.split:  # Only now are the ranks of the workers known.
             refuse("verl", critic_problems(trainer))
         agent_loop_manager._player.trainer = _for_rewards(trainer)
+        agent_loop_manager._packs.start(trainer)
         with agent_loop_manager._training(trainer):
             return fit(trainer, agent_loop_manager, *args, **more)
 
@@ -79,6 +82,7 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> No
         result = compute_metrics(trainer, batch, metrics, *args, **more)
         if isinstance(trainer.agent_loop_manager, manager_class):
             metrics.update(trainer.agent_loop_manager._updates.mean_rewards(batch.keys))
+            metrics.update(trainer.agent_loop_manager._packs.take_metrics())
         return result
 
     @functools.wraps(validate)

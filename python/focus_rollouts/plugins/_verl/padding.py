@@ -71,10 +71,8 @@ def filled(
     updates: the indexes of each update's sequences. Untrained sequences and padding give all updates the same size.
     """
     ranks = actor_ranks(trainer)
-    unit = math.lcm(ranks, _unit(trainer))
-    needed = max(len(batch) / len(updates), *map(len, updates))
-    size = unit * math.ceil(needed / unit)
-    batch = upsample_batch_to_divisible_size(batch, size * len(updates), trainer.tokenizer.eos_token_id)
+    batch = _padded(trainer, batch, list(map(len, updates)))
+    size = len(batch) // len(updates)
     spare = iter(sorted(set(range(len(batch))).difference(*updates)))
     lengths = torch.tensor([tag["seq_len"] for tag in batch.tags])
     of_ranks: list[list[int]] = [[] for _ in range(ranks)]
@@ -83,7 +81,33 @@ def filled(
         work = calculate_workload(lengths[places]).tolist()
         for own, share in zip(of_ranks, get_seqlen_balanced_partitions(work, ranks, equal_size=True)):
             own.extend(places[i] for i in share)
-    metrics.update(log_seqlen_unbalance(lengths.tolist(), of_ranks, "global_seqlen"))
+    return _reordered(batch, of_ranks, metrics)
+
+
+def filled_as_shared(
+    trainer: PPOTrainer, batch: KVBatchMeta, updates: Sequence[list[list[int]]], metrics: dict[str, float]
+) -> KVBatchMeta:
+    """Does what `filled` does, for updates that list the indexes of each rank's sequences."""
+    ranks = actor_ranks(trainer)
+    batch = _padded(trainer, batch, [ranks * max(map(len, shares)) for shares in updates])
+    size = len(batch) // (len(updates) * ranks)
+    spare = iter(sorted(set(range(len(batch))).difference(*itertools.chain(*updates))))
+    of_ranks: list[list[int]] = [[] for _ in range(ranks)]
+    for shares in updates:
+        for own, share in zip(of_ranks, shares):
+            own.extend([*share, *itertools.islice(spare, size - len(share))])
+    return _reordered(batch, of_ranks, metrics)
+
+
+def _padded(trainer: PPOTrainer, batch: KVBatchMeta, sizes: Sequence[int]) -> KVBatchMeta:
+    """Returns the batch with enough padding for equally large updates of at least these sizes."""
+    unit = math.lcm(actor_ranks(trainer), _unit(trainer))
+    size = unit * math.ceil(max(len(batch) / len(sizes), *sizes) / unit)
+    return upsample_batch_to_divisible_size(batch, size * len(sizes), trainer.tokenizer.eos_token_id)
+
+
+def _reordered(batch: KVBatchMeta, of_ranks: list[list[int]], metrics: dict[str, float]) -> KVBatchMeta:
+    metrics.update(log_seqlen_unbalance([tag["seq_len"] for tag in batch.tags], of_ranks, "global_seqlen"))
     batch.reorder([place for own in of_ranks for place in own])
     return batch
 

@@ -28,6 +28,9 @@ if TYPE_CHECKING:
 _TOKEN_LOSSES = ["vanilla", "dppo_tv", "dppo_kl", "gpg", "clip_cov", "kl_cov", "dro", "cispo", "bypass_mode"]
 # With these values of loss_agg_mode, a token's share of the loss does not depend on the length of its sequence.
 _TOKEN_AVERAGES = ["token-mean", "token-sum", "seq-mean-token-sum", "seq-mean-token-sum-norm"]
+# With these losses, each token or sequence has a term of its own, whatever else its micro-batch holds.
+_SEPARABLE_LOSSES = ["vanilla", "dppo_tv", "dppo_kl", "gpg", "dro", "cispo", "bypass_mode", "gspo", "sapo"]
+OTHER_HOOKS = "this release of verl has other hooks than those that focus knows"
 _GAE = "algorithm.adv_estimator=gae"
 _MODES = ["sync", "colocate_async", "separate_async"]
 _SAME_UPDATES = "if a rollout has several training sequences, the critic makes the same updates as the actor"
@@ -199,6 +202,19 @@ class Buffer:
         return -min(1.0, max(0, tokens - self.free) / self.ramp)
 
 
+@dataclasses.dataclass(frozen=True)
+class MicroBatch:
+    """The user's size of a micro-batch. It counts tokens with use_dynamic_bsz, and sequences otherwise."""
+
+    is_dynamic: bool
+    tokens: int
+    sequences: int
+
+    def pack_limit(self, longest: int) -> int:
+        """Returns the most tokens of a pack. longest: the tokens of the longest sequence."""
+        return self.tokens if self.is_dynamic else self.sequences * longest
+
+
 def overlong_buffer(settings: Mapping[str, Any]) -> Buffer | None:
     """Returns the penalty of verl's reward manager `dapo`, if there is one."""
     longest, length, factor = (
@@ -276,6 +292,25 @@ def split_batch_problems(config: DictConfig) -> dict[str, object]:
         f"{_ACTOR}.policy_loss.loss_mode is {loss!r}: {REWRITTEN}, or use vanilla": averages_itself,
         f"distillation.enabled scores only the last sequence: {REWRITTEN}, or use the job's `teacher`": config.distillation.enabled,
     }
+
+
+def bound_to_micro_batches(config: DictConfig) -> str:
+    """Returns which setting makes a loss depend on the sequences that share a micro-batch, or "" if none does."""
+    actor = config.actor_rollout_ref.actor
+    loss = actor.policy_loss.loss_mode
+    # In bypass mode, the loss computes the importance ratios itself, from its own copy of the settings.
+    correction = actor.policy_loss.get("rollout_correction") or {}
+    settings = {
+        f"{_ACTOR}.policy_loss.loss_mode={loss}": loss not in _SEPARABLE_LOSSES,
+        "rollout_is_batch_normalize": loss == "bypass_mode" and correction.get("rollout_is_batch_normalize"),
+    }
+    models = {_ACTOR: actor} | ({"critic": config.critic} if config.algorithm.adv_estimator == "gae" else {})
+    for name, model in models.items():
+        divides_by_width = model.loss_agg_mode == "seq-mean-token-sum-norm" and not model.get("loss_scale_factor")
+        settings[f"{name}.loss_agg_mode={model.loss_agg_mode} and no loss_scale_factor"] = divides_by_width
+    return next(
+        (f"with {name}, the loss may depend on the micro-batch" for name, found in settings.items() if found), ""
+    )
 
 
 def split_critic_problems(config: DictConfig, actor_ranks: int, critic_ranks: int) -> dict[str, object]:

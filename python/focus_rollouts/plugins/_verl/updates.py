@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import functools
 import math
 import statistics
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
 import torch
+import transfer_queue as tq
 
 from .._jobfile import JobFile, refuse
+from .._passes import Sorted
 from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
-from . import critic, loss, padding
+from . import critic, loss, padding, shares
 from .carried import Carried
-from .settings import split_batch_problems, split_critic_problems
+from .packs import Packs
+from .replacing import replaced
+from .settings import MicroBatch, split_batch_problems, split_critic_problems
 
 if TYPE_CHECKING:
     from transfer_queue import KVBatchMeta
@@ -38,11 +43,12 @@ class _Row:
 class Updates:
     """Knows the training sequences of one step of verl by their keys, and which update trains each of them."""
 
-    def __init__(self, file: JobFile) -> None:
-        self._file = file
+    def __init__(self, file: JobFile, packs: Packs) -> None:
+        self._file, self._packs = file, packs
         self._rows: dict[str, _Row] = {}
         # The keys of each update's sequences. The list is empty if verl divides the batch itself.
         self._dealt: list[list[str]] = []
+        self._is_plain = True  # True if each rollout is one sequence of a group. verl's own loss is then right.
 
     def add(self, key: str, carried: Carried) -> None:
         group, session, _ = key.rsplit("_", 2)
@@ -73,15 +79,19 @@ class Updates:
         rollouts = count_rollouts(parts)
         if self._file.tree:
             rollouts = count_as_groups(parts, trainer.config.actor_rollout_ref.rollout.n)
-        elif rollouts == len(parts):
+        self._is_plain = not self._file.tree and rollouts == len(parts)
+        if not self._is_plain:
+            refuse("verl", split_batch_problems(trainer.config) | critic_problems(trainer))
+        elif not (self._packs.estimate and _has_same_updates(trainer)):
             self._dealt = []
             batch = usual()
             padding.spread(trainer, batch, {key for key, row in self._rows.items() if row.part.tokens})
             return batch
-        refuse("verl", split_batch_problems(trainer.config) | critic_problems(trainer))
         count = math.ceil(rollouts / padding.mini_batch_size(trainer))
         places = deal(parts, count) or [[]]  # verl calls its workers also if no token is trained
         self._dealt = [[batch.keys[place] for place in update] for update in places]
+        if shared := self._shared(trainer, batch, places):
+            return padding.filled_as_shared(trainer, batch, shared, metrics)
         return padding.filled(trainer, batch, places, metrics)
 
     def train(
@@ -90,7 +100,7 @@ class Updates:
         """Makes the actor's updates that `balance` has dealt."""
         if not self._dealt:
             return usual(batch)
-        factors = self._factors(trainer.config.actor_rollout_ref.actor.loss_agg_mode)
+        factors = {} if self._is_plain else self._factors(trainer.config.actor_rollout_ref.actor.loss_agg_mode)
         batch = loss.weigh(trainer, batch, factors, {key: self._rows[key].weights for key in factors})
         with _sized(trainer, "actor_rollout_wg", len(batch) // len(self._dealt)):
             return usual(batch)
@@ -103,6 +113,29 @@ class Updates:
             return usual(batch)
         with _sized(trainer, "critic_wg", len(batch) // len(self._dealt)):
             return usual(batch)
+
+    def _shared(self, trainer: PPOTrainer, batch: KVBatchMeta, updates: Sequence[list[int]]) -> list[list[list[int]]]:
+        """Returns the sequences of each rank in each update, or nothing if the actor would not pack them."""
+        if not (self._packs.estimate and any(updates)):
+            return []
+        stored = tq.kv_batch_get(keys=batch.keys, partition_id=batch.partition_id, select_fields=["input_ids"])
+        ids = [row.numpy() for row in stored["input_ids"].unbind()]
+
+        def as_tree(places: list[int]) -> Sorted[int]:
+            return Sorted(places, [ids[place] for place in places])
+
+        whole = as_tree([place for update in updates for place in update])
+        actor = trainer.config.actor_rollout_ref.actor
+        size = MicroBatch(actor.use_dynamic_bsz, actor.ppo_max_token_len_per_gpu, actor.ppo_micro_batch_size_per_gpu)
+        if not whole.cheaper(whole.cut(size.pack_limit(max(map(len, ids)))), 1, self._packs.estimate):
+            return []
+        found = []
+        for update in updates:
+            groups = collections.defaultdict(list)
+            for place in update:
+                groups[self._rows[batch.keys[place]].part.group].append(place)
+            found.append(shares.of_ranks(list(map(as_tree, groups.values())), padding.actor_ranks(trainer)))
+        return found
 
     def _factors(self, mode: str) -> dict[str, float]:
         found: dict[str, float] = {}
@@ -118,6 +151,14 @@ def critic_problems(trainer: PPOTrainer) -> dict[str, object]:
     if not trainer.use_critic:
         return {}
     return split_critic_problems(trainer.config, padding.actor_ranks(trainer), padding.critic_ranks(trainer))
+
+
+def _has_same_updates(trainer: PPOTrainer) -> bool:
+    """Says whether a critic divides a batch as the actor does. Otherwise no order keeps the groups whole for both."""
+    return not trainer.use_critic or (
+        trainer.config.critic.ppo_mini_batch_size == trainer.config.actor_rollout_ref.actor.ppo_mini_batch_size
+        and padding.critic_ranks(trainer) == padding.actor_ranks(trainer)
+    )
 
 
 class HasUpdates(Protocol):
@@ -152,15 +193,9 @@ class _SizedWorkers:
         return batch
 
 
-@contextlib.contextmanager
-def _sized(trainer: PPOTrainer, attribute: str, size: int) -> Iterator[None]:
+def _sized(trainer: PPOTrainer, attribute: str, size: int) -> contextlib.AbstractContextManager[None]:
     """Lets the workers in this attribute of the trainer make updates of `size` sequences."""
-    workers = getattr(trainer, attribute)
-    setattr(trainer, attribute, _SizedWorkers(workers, size))
-    try:
-        yield
-    finally:
-        setattr(trainer, attribute, workers)
+    return replaced(trainer, attribute, _SizedWorkers(getattr(trainer, attribute), size))
 
 
 def install(trainer_class: type[PPOTrainer], manager_class: type[HasUpdates]) -> None:
