@@ -4,6 +4,7 @@ verl chooses its device when it is imported, so the stage `trainers` runs this f
 """
 
 import contextlib
+import sys
 from unittest import mock
 
 import torch
@@ -11,7 +12,7 @@ from contract import ENTROPY, KL, Case, Contract, Update, every
 from plugged import MODEL, TASKS
 from test_verl_plugin import OmegaConf, VerlTrainerTest
 from transformers import AutoModelForCausalLM
-from verl_ranks import RANKS, Ranks
+from verl_ranks import RANKS, Ranks, always_pack, assert_shared
 
 MODES = {"tokens": "token-mean", "sums": "seq-mean-token-sum", "rollouts": "seq-mean-token-mean"}
 
@@ -19,11 +20,11 @@ MODES = {"tokens": "token-mean", "sums": "seq-mean-token-sum", "rollouts": "seq-
 def overrides(case: Case, folder: str) -> list[str]:
     settings = {
         "model.path": folder,
-        "model.use_remove_padding": False,  # it needs flash-attn
+        "model.use_remove_padding": case.updates == 2,  # packs need neither value
         "model.use_fused_kernels": case.updates == 2,  # so both ways to compute logprobs run
         "model.fused_kernel_options.impl_backend": "torch",  # the others need a GPU
         "model.override_config.attn_implementation": "sdpa",
-        "model.enable_gradient_checkpointing": False,
+        "model.enable_gradient_checkpointing": case.terms == "penalties",
         "rollout.temperature": 1.0,
         "rollout.prompt_length": 512,
         "rollout.log_prob_micro_batch_size_per_gpu": 4,
@@ -65,6 +66,11 @@ def fit_one_step(trainer, ranks: Ranks) -> dict[str, float]:
     return trainer.logger.log.call_args.kwargs["data"]
 
 
+def forget_focus(_: object) -> None:
+    """Runs in a worker. A machine that only trains need not have focus."""
+    sys.modules.update({name: None for name in sys.modules if name.startswith("focus_rollouts")})
+
+
 class VerlContractTest(Contract, VerlTrainerTest):
     tasks = TASKS
     usual = (Case("groups", 2, "tokens"), Case("folds", 1, "sums"), Case("tree", 2, "tokens", "penalties"))
@@ -82,6 +88,21 @@ class VerlContractTest(Contract, VerlTrainerTest):
         OmegaConf.resolve(trainer.config)
         ranks = Ranks(trainer.config.actor_rollout_ref, self.queue, self.dir)
         self.addCleanup(ranks.close)
-        logged = fit_one_step(trainer, ranks)
+        logged = self.fit(case, trainer, ranks)
         self.assertEqual(logged["critic/rewards/mean"], logged["critic/score/mean"])
         return ranks.updates(), logged["critic/score/mean"]
+
+    def fit(self, case: Case, trainer, ranks: Ranks) -> dict[str, float]:
+        ranks.run(always_pack)
+        logged = fit_one_step(trainer, ranks)
+        assert_shared(self, logged, "actor", *(["ref"] if case.terms == "penalties" else []))
+        return logged
+
+    def fit_without_focus(self, _: Case, trainer, ranks: Ranks) -> dict[str, float]:
+        ranks.call("execute_with_func_generator", [repr, forget_focus])
+        with self.assertWarnsRegex(UserWarning, "single sequences.*cannot load focus.*packs-off"):
+            return fit_one_step(trainer, ranks)
+
+    def test_a_worker_without_focus(self) -> None:
+        self.fit = self.fit_without_focus
+        self.check(Case("tree", 1, "tokens", "penalties"))

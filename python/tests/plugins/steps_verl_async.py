@@ -17,7 +17,7 @@ from focus_rollouts.plugins._stream import Stream
 from plugged import MODEL
 from steps_verl import overrides
 from test_verl_plugin import OmegaConf, VerlTrainerTest, collate_fn
-from verl_ranks import RANKS, Ranks
+from verl_ranks import RANKS, Ranks, always_pack, assert_shared
 from verl_servers import Sender
 
 GROUPS, UPDATES = 4, 2  # in a step
@@ -83,6 +83,7 @@ class Training(async_contract.Training, VerlTrainerTest):
             of_ranks.rollout.checkpoint_engine.backend = "naive"
             self.ranks = Ranks(of_ranks, self.queue, self.dir)
             self.addCleanup(self.ranks.close)
+            self.ranks.run(always_pack)
             self.sender = Sender(self.server, self.dir, self.ranks.weights, separate=self.scene.mode == SEPARATE)
         self.ranks.queue = self.queue
         vars(trainer).update(
@@ -128,6 +129,7 @@ class Training(async_contract.Training, VerlTrainerTest):
         return self.ranks.weights_before_updates()
 
     def assert_own_log(self, log, reward, staleness):
+        assert_shared(self, log, "actor")
         self.assertAlmostEqual(log["critic/score/mean"], reward, places=5)
         self.assertEqual(log["training/off_policy/trajectory_staleness_worst/max"], staleness)
 

@@ -18,7 +18,7 @@ from steps_verl import fit_one_step, overrides
 from steps_verl_async import COLOCATED, SEPARATE, Scene
 from test_verl_plugin import OmegaConf, VerlTrainerTest
 from transformers import AutoModelForCausalLM, AutoModelForTokenClassification, AutoTokenizer
-from verl_ranks import CriticRanks, Ranks
+from verl_ranks import CriticRanks, Ranks, always_pack, assert_shared
 from waiting import wait_until
 
 GRADIENT_ERROR = 1e-4
@@ -117,6 +117,7 @@ class WithCritic(VerlTrainerTest):
         OmegaConf.resolve(trainer.config)
         trainer.critic_wg = CriticRanks(trainer.config.critic, self.queue, self.dir / f"store-{len(self.critics)}")
         self.addCleanup(trainer.critic_wg.close)
+        trainer.critic_wg.run(always_pack)
         self.critics.append(trainer.critic_wg)
         return trainer
 
@@ -153,7 +154,9 @@ class SynchronousTest(WithCritic):
         self.config = trainer.config
         self.actor = Ranks(trainer.config.actor_rollout_ref, self.queue, self.dir)
         self.addCleanup(self.actor.close)
+        self.actor.run(always_pack)
         logged = fit_one_step(trainer, self.actor)
+        assert_shared(self, logged, "critic")
         self.assertAlmostEqual(logged["critic/score/mean"], mean_reward(self.rows()), places=5)
         self.assertEqual(logged["critic/rewards/mean"], logged["critic/score/mean"])
         return list(filter(trainable, self.rows()))
@@ -295,6 +298,7 @@ if _releases.is_at_least(_releases.VERL[0], (0, 10)):
                     want = oracles.gradient(rows, at // self.updates_in_a_step, actor_before[at], self.loss())
                     self.assert_gradient(of_actor[at], want)
             for step, log in enumerate(self.logs):
+                assert_shared(self, log, "critic")
                 of_step = of_updates[step * self.updates_in_a_step : (step + 1) * self.updates_in_a_step]
                 self.assertAlmostEqual(log["critic/score/mean"], mean_reward(itertools.chain(*of_step)), places=5)
 

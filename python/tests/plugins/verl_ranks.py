@@ -1,5 +1,6 @@
 """verl's real FSDP workers in processes of their own. Pipes stand for Ray."""
 
+import dataclasses
 import functools
 import multiprocessing
 import multiprocessing.connection
@@ -12,8 +13,10 @@ from types import SimpleNamespace
 
 import torch
 from contract import REFERENCE, Update, key
+from focus_rollouts.plugins import _costs
 from plugged import without
 from test_verl_plugin import KVBatchMeta, Queue
+from torch.distributed import fsdp
 from transformers import AutoModelForTokenClassification
 
 with without("ray", "transfer_queue", "uvicorn", "fastapi"):
@@ -29,6 +32,27 @@ with without("ray", "transfer_queue", "uvicorn", "fastapi"):
     from verl.workers.utils.losses import value_loss
 
 RANKS = 2
+
+
+def whole(tensor: torch.Tensor) -> torch.Tensor:
+    """Joins the shards of all ranks. Those of FSDP1 are flat, and may end in padding."""
+    if hasattr(tensor, "full_tensor"):
+        return tensor.full_tensor()
+    shards = [None] * RANKS
+    torch.distributed.all_gather_object(shards, tensor.detach())
+    return torch.cat(shards)
+
+
+def always_pack(_: object) -> None:
+    """Runs in a worker. With sequences as short as those of the tests, packs are rarely estimated to be faster."""
+    _costs.ON_A_CPU = dataclasses.replace(_costs.ON_A_CPU, gain=0)
+
+
+def assert_shared(test, logged: dict[str, float], *roles: str) -> None:
+    """A right gradient says nothing about packs unless the workers have shared tokens."""
+    for role in roles:
+        computed, of_sequences = (logged[f"focus/packs/{role}/{name}_tokens"] for name in ("computed", "sequence"))
+        test.assertLess(computed, of_sequences, role)
 
 
 class Recording:
@@ -50,12 +74,13 @@ class Recording:
 
     def record(self, *_: object) -> None:
         data = self.batches[-1]
-        gradient = torch.cat([one.grad.full_tensor().flatten() for one in self.watched.engine.module.parameters()])
+        trained = [one for one in self.watched.engine.module.parameters() if one.grad is not None]
+        gradient = torch.cat([whole(one.grad).flatten() for one in trained])
         self.updates.append(Update(list(map(key, data["input_ids"].unbind(), data["loss_mask"].unbind())), gradient))
         self.before_updates.append(self.weights(None))
 
     def weights(self, _: None) -> dict[str, torch.Tensor]:
-        return {name: one.full_tensor().detach().clone() for name, one in self.watched.engine.module.named_parameters()}
+        return {name: whole(one).detach().clone() for name, one in self.watched.engine.module.named_parameters()}
 
     def weights_before_updates(self, _: None) -> list[dict[str, torch.Tensor]]:
         return self.before_updates
@@ -68,12 +93,14 @@ class Worker(Recording, engine_workers.ActorRolloutRefWorker):
     def __init__(self, config: DictConfig) -> None:
         super().__init__(config, "actor")
         self.kept: dict[int, list[torch.Tensor]] = {}
-        if config.actor.use_kl_loss:
+        has_reference = config.actor.use_kl_loss and not config.model.lora_rank
+        if has_reference:
             self.role = "actor_ref"  # verl's own role with both models also starts an inference engine
         self.init_model()
-        if config.actor.use_kl_loss:
+        if has_reference:
             # This multiplies the logits. A hook on lm_head would not, because the fused kernels read only its weights.
-            self.ref.engine.module.model.norm.register_forward_hook(lambda _, __, hidden: REFERENCE * hidden)
+            norm = self.ref.engine.module.get_decoder().norm
+            norm.register_forward_hook(lambda _, __, hidden: REFERENCE * hidden)
         self.watch(self.actor)
 
     def keep_weights(self, number: int) -> None:
@@ -123,13 +150,13 @@ def serve(
     torch.distributed.init_process_group("gloo", store.as_uri(), rank=rank, world_size=RANKS)
     sys.modules["trl"] = None  # verl would import a class that the TRL of the other tests lacks
     transferqueue_utils.BatchMeta = KVBatchMeta
-    # These three need a GPU.
+    # These five need a GPU.
     engine_workers.set_numa_affinity = lambda: None
     transformer_impl.load_fsdp_model_to_gpu = lambda *_, **__: None
     transformer_impl.CPUOffloadPolicy = lambda **_: None
+    fsdp.CPUOffload = lambda **_: None
+    fsdp._init_utils._check_module_states_for_sync_module_states = lambda _: None
     worker = start()
-    # A machine that only trains need not have focus.
-    sys.modules.update({name: None for name in sys.modules if name.startswith("focus_rollouts")})
     while True:
         method, argument = pickle.loads(pipe.recv_bytes())
         pipe.send_bytes(pickle.dumps(getattr(worker, method)(argument)))
@@ -159,12 +186,21 @@ class WorkerGroup:
             pipe.send_bytes(cloudpickle.dumps((method, argument)))
         return [pickle.loads(pipe.recv_bytes()) for pipe in self.processes]
 
+    def execute_all_sync(self, method: str, function: Callable[[object], object]) -> list:
+        """In verl, each process has one object that holds its workers."""
+        return self.call(method, [lambda worker: function(SimpleNamespace(worker_dict={"own": worker}))] * RANKS)
+
+    def run(self, function: Callable[[Recording], object]) -> list:
+        """Calls a function in each rank, with its worker."""
+        return self.call("execute_with_func_generator", [function] * RANKS)
+
     def _query_dispatch_info(self, role: str) -> list[object]:
         return self.call("_query_dispatch_info", [role] * RANKS)
 
     def shares(self, batch: KVBatchMeta) -> list[TensorDict]:
         first = self.queue.fields[batch.keys[0]]
         names = [name for name, value in first.items() if torch.is_tensor(value) and value.dim()]
+        names += ["multi_modal_inputs"] if "multi_modal_inputs" in first else []
         if batch.fields is not None:  # the workers do not get a field that was put after the batch was made
             names = [name for name in names if name in batch.fields]
         shares = [self.queue.kv_batch_get(keys, "train", names) for keys in keys_of_ranks(batch)]
