@@ -15,4 +15,15 @@ from .attention import has_fast_kernel
 from .layers import KEYWORD, inputs
 from .support import MROPE_MODELS, TEXT_MODELS, WRAPPER_MODELS, obstacle, rope_problem, unsupported
 
-__all__ = ["KEYWORD", "MROPE_MODELS", "TEXT_MODELS", "WRAPPER_MODELS", "has_fast_kernel", "inputs", "obstacle", "plan", "rope_problem", "unsupported"]
+__all__ = [
+    "KEYWORD",
+    "MROPE_MODELS",
+    "TEXT_MODELS",
+    "WRAPPER_MODELS",
+    "has_fast_kernel",
+    "inputs",
+    "obstacle",
+    "plan",
+    "rope_problem",
+    "unsupported",
+]

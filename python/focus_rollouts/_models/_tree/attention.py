@@ -21,7 +21,7 @@ _GQA = {"enable_gqa": True} if "enable_gqa" in inspect.signature(varlen.varlen_a
 
 
 def attend(
-    module: Any,
+    module: torch.nn.Module,
     query: torch.Tensor,
     key: torch.Tensor,
     value: torch.Tensor,
@@ -74,7 +74,7 @@ def _has_varlen(own_attention: str, scores: twin.Scores, device: torch.device, d
 
 
 def _runs_flash_attention(device: torch.device, dtype: torch.dtype) -> bool:
-    return device.type == "cuda" and dtype.itemsize == 2 and torch.cuda.get_device_capability(device) >= (8, 0)
+    return bool(device.type == "cuda" and dtype.itemsize == 2 and torch.cuda.get_device_capability(device) >= (8, 0))
 
 
 def _torch_has_flash_attention() -> bool:
@@ -129,7 +129,7 @@ def _of_model(module: Any, name: str, scores: twin.Scores, runs: _Runs, *given: 
     return torch.reshape(out, given[0].shape)
 
 
-def _of_torch(scores: twin.Scores, runs: _Runs, *given: torch.Tensor) -> Any:
+def _of_torch(scores: twin.Scores, runs: _Runs, *given: torch.Tensor) -> torch.Tensor:
     before = -1 if scores.window is None or scores.window >= runs.max_length_k else scores.window - 1
     size = given[0].size(-1)
     query, key, value = (torch.nn.functional.pad(x, (0, -size % 8)) if size % 8 else x for x in given)

@@ -75,8 +75,9 @@ class _Pieces(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
         for graph in ctx.graphs:
             of_query, *others = graph.backward(given, saved, grads[0])
             of_queries.append(of_query)
-            for total, places in zip(sums, (graph.piece.keys, graph.piece.keys, slice(None)), strict=False):
-                _add(total, places, others.pop(0))
+            places = [graph.piece.keys] * 2 + [slice(None)] * (len(sums) - 2)
+            for total, at in zip(sums, places, strict=True):
+                _add(total, at, others.pop(0))  # The list lets go of each part, which is as large as the gathered keys.
         return None, _joined(of_queries), *(total.to(x.dtype) for total, x in zip(sums, given[1:], strict=True))
 
 
@@ -155,4 +156,5 @@ class _Graph:
     ) -> tuple[torch.Tensor, ...]:
         with self._store.holding(self.piece.arguments(given), saved):
             # The caller may retain its own graph, for several backward passes.
-            return torch.autograd.grad([self._output], self._inputs, [grad[self.piece.queries]], retain_graph=True)
+            found = torch.autograd.grad([self._output], self._inputs, [grad[self.piece.queries]], retain_graph=True)
+        return tuple(found)

@@ -51,7 +51,7 @@ class _Forward:
         self._module, self.__wrapped__ = module, module.forward
 
 
-def _wrap(module: Any, kind: type[_Forward]) -> None:
+def _wrap(module: torch.nn.Module, kind: type[_Forward]) -> None:
     if not isinstance(module.forward, kind):
         module.forward = kind(module)
 
@@ -99,7 +99,7 @@ class _LinearAttention(_Forward):
 class _Function:
     """Wraps a function that linear attention calls. Outside a layer with a tree, it changes nothing."""
 
-    def __init__(self, usual: Callable[..., Any], with_tree: Callable[..., Any]) -> None:
+    def __init__(self, usual: Callable[..., object], with_tree: Callable[..., object]) -> None:
         self.__wrapped__, self._with_tree = usual, with_tree
 
     def __call__(self, *args: object, **more: object) -> object:

@@ -17,7 +17,7 @@ def decoder(model: torch.nn.Module) -> Any:
     return whole(whole(model).get_decoder())
 
 
-def layers(decoder: Any) -> list[torch.nn.Module]:
+def layers(decoder: PreTrainedModel) -> list[torch.nn.Module]:
     return [_unwrapped(layer) for layer in decoder.layers]
 
 

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import inspect
-from typing import Any
 
 import torch
-from transformers import PreTrainedConfig
+from transformers import PreTrainedConfig, PreTrainedModel
 
 from . import parts
 
@@ -67,7 +66,7 @@ def unsupported(model: torch.nn.Module) -> str:
     return "the model has attention_dropout" if parts.decoder(model).config.attention_dropout else ""
 
 
-def _has_known_code(decoder: Any) -> bool:
+def _has_known_code(decoder: PreTrainedModel) -> bool:
     layers = parts.layers(decoder)
     mixers = (parts.child(layer, name) for layer in layers for name in ("self_attn", "linear_attn"))
     return all(

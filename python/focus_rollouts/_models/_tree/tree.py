@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import Any, cast
+from typing import cast
 
 import numpy as np
 import torch
@@ -38,6 +38,6 @@ class Tree:
         self.followed.add(step)
 
 
-def on_device(array: NDArray[Any], device: torch.device) -> torch.Tensor:
+def on_device(array: NDArray[np.generic], device: torch.device) -> torch.Tensor:
     """Copies an array without waiting for the work that a GPU has queued."""
     return torch.from_numpy(np.ascontiguousarray(array)).to(device, non_blocking=device.type == "cuda")
