@@ -19,7 +19,7 @@ from test_sampler_engine import made, shapes_of, tokenizer
 from transformers import Qwen3ForCausalLM
 from trl.trainer.utils import add_fused_lm_head
 
-USUAL = "gemma2 gemma4 gpt_oss granitemoehybrid lfm2 mistral qwen3_5 qwen3_moe".split()
+USUAL = ["gemma2", "gemma4", "gpt_oss", "granitemoehybrid", "lfm2", "mistral", "qwen3_5", "qwen3_moe", "qwen3_vl"]
 KINDS = sharing.ATTENTION + sharing.RECURRENT + sharing.MULTIMODAL if os.environ.get("FOCUS_ALL_CASES") else USUAL
 SYSTEM = list(range(10, 210))
 
@@ -149,6 +149,7 @@ class PrefixesTest(unittest.TestCase):
                 continue
             with self.subTest(kind):
                 add_fused_lm_head(model)
+                model.base_model.rope_deltas = torch.tensor([[-9]])  # Sampling with an image leaves such a shift.
                 asked = [Request(ids, 1, 0, scores=True) for ids in prompts] + [
                     Request([6, 7], 1, 0, top=2, scores=True)
                 ]

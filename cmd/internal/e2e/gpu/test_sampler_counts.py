@@ -36,7 +36,9 @@ class Counts(TorchDispatchMode):  # type: ignore[misc, unused-ignore]
         reads = name in ("_local_scalar_dense", "nonzero", "equal") or not all(on_device)
         self.found["waits"] += any(on_device) and reads and not is_queued
         self.found["casts"] += name == "_to_copy" and result.dtype == torch.bfloat16 and result.numel() >= 1024
-        self.found["float64"] += any(one.dtype == torch.float64 and one.size(-1) >= 2048 for one in tensors if one.dim())
+        self.found["float64"] += any(
+            one.dtype == torch.float64 and one.size(-1) >= 2048 for one in tensors if one.dim()
+        )
         self.found["cuDNN"] += torch.backends.cuda.cudnn_sdp_enabled()
         self.found["operations"] += 1
         return result

@@ -60,7 +60,12 @@ class BatchCache:
 
     def forward(self, ids: torch.Tensor, positions: torch.Tensor) -> torch.Tensor:
         """Runs the model on new tokens, and returns the logits after the last one of each row."""
-        inputs = {"input_ids": ids, "position_ids": positions, "attention_mask": self._mask, self._argument: self._cache}
+        inputs = {
+            "input_ids": ids,
+            "position_ids": positions,
+            "attention_mask": self._mask,
+            self._argument: self._cache,
+        }
         logits: torch.Tensor = self._model(**inputs, use_cache=True, logits_to_keep=1).logits
         return logits[:, -1]
 
@@ -146,7 +151,9 @@ class _Attention(DynamicLayer):  # type: ignore[misc, unused-ignore]
     def _allocate(self, rows: int, keys: torch.Tensor, values: torch.Tensor) -> None:
         if not self.is_initialized:
             # The padding has zeros, because a mask would not hide a NaN.
-            self.keys, self.values = (x.new_zeros((rows, x.size(-3), self._columns, x.size(-1))) for x in (keys, values))
+            self.keys, self.values = (
+                x.new_zeros((rows, x.size(-3), self._columns, x.size(-1))) for x in (keys, values)
+            )
             self.is_initialized = True
 
 

@@ -48,7 +48,9 @@ def score_together(model: PreTrainedModel | PeftModel, requests: Sequence[Reques
     def forward(ids: torch.Tensor, start: int) -> CausalLMOutputWithPast:
         if surplus := cache.get_seq_length() - start:
             cache.crop(-surplus)
-        return model(input_ids=ids[None], **{argument: cache}, use_cache=True)
+        # Without positions, a model for images would shift them as for the last images that it has sampled with.
+        positions = torch.arange(start, start + len(ids), device=ids.device)
+        return model(input_ids=ids[None], position_ids=positions[None], **{argument: cache}, use_cache=True)
 
     before = Request([], 0, 0)
     for request in sorted(requests, key=lambda request: (request.top, request.prompt)):
