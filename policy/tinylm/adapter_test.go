@@ -53,6 +53,7 @@ func TestAnAdapterThatCannotBeMergedIsRefused(t *testing.T) {
 		"a_later_variant":                    {"a_later_variant": map[string]any{"on": 1}},
 		"lora_alpha: null":                   {"lora_alpha": nil},
 		`the pattern "(?!q)"`:                {"alpha_pattern": map[string]any{"(?!q)": 1}},
+		`"q_proj" has null`:                  {"alpha_pattern": map[string]any{"q_proj": nil}},
 		"check r and":                        {"r": 3},
 		"need [48 0]":                        {"r": 0},
 		"lacks the tensor":                   {"use_dora": true},

@@ -99,16 +99,19 @@ type pattern struct {
 }
 
 func (p *patterns) UnmarshalJSON(raw []byte) error {
-	var numbers map[string]float64
-	if err := json.Unmarshal(raw, &numbers); err != nil || numbers == nil {
-		return err
+	all := gjson.ParseBytes(raw)
+	if all.Type == gjson.Null {
+		return nil
 	}
-	for key := range gjson.ParseBytes(raw).ForEach {
+	for key, value := range all.ForEach {
+		if !all.IsObject() || value.Type != gjson.Number || math.IsInf(value.Num, 0) {
+			return fmt.Errorf("rank_pattern and alpha_pattern need a finite number for each pattern, and %q has %s", key.Str, value.Raw)
+		}
 		modules, err := regexp.Compile(`^(.*\.)?(` + key.Str + `)$`) // as get_pattern_key in peft's utils/other.py
 		if err != nil {
 			return fmt.Errorf("the pattern %q is not supported: %w", key.Str, err)
 		}
-		*p = append(*p, pattern{modules, numbers[key.Str]})
+		*p = append(*p, pattern{modules, value.Num})
 	}
 	return nil
 }
