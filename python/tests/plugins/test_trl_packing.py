@@ -31,6 +31,7 @@ from test_packed_pictures import qwen
 from torch.distributed.algorithms._checkpoint import checkpoint_wrapper
 from transformers import AutoModelForImageTextToText, AutoTokenizer, PrinterCallback
 from trl import GRPOConfig
+from trl.chat_template_utils import qwen3_vl_chat_template
 
 TOKENIZER = AutoTokenizer.from_pretrained(MODEL)
 
@@ -154,6 +155,7 @@ class Packing(PluginTest):
     def test_a_model_for_images_packs_only_text(self):
         """TRL loads the published Qwen3.5 as such a model."""
         config, processor, _ = qwen("qwen3_5")
+        processor.chat_template = qwen3_vl_chat_template
         model, rows = AutoModelForImageTextToText.from_config(config), rewritten(turns=2)
         with mock.patch(f"{__name__}.TOKENIZER", processor):
             want = self.train(copy.deepcopy(model), rows, pack_tokens=0, gradient_checkpointing=True)
