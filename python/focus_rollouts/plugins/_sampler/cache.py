@@ -101,6 +101,9 @@ class BatchCache:
 class _Attention(DynamicLayer):  # type: ignore[misc, unused-ignore]
     """The keys and values of one layer. With a sliding window, it lacks the first columns, which no new token sees."""
 
+    keys: torch.Tensor
+    values: torch.Tensor
+    is_initialized: bool
     is_compileable = True  # Otherwise transformers reads the mask on the host, to see whether it has padding.
 
     def __init__(self, pairs: Sequence[Pair], width: int, room: int, window: int | None) -> None:
