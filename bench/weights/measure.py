@@ -24,7 +24,7 @@ def in_fp8(rows: torch.Tensor) -> torch.Tensor:
     return ((rows / scale).to(torch.float8_e4m3fn).float() * scale).to(rows.dtype)
 
 
-class Fp8Activations(TorchFunctionMode):
+class Fp8Activations(TorchFunctionMode):  # type: ignore[misc, unused-ignore]
     """Rounds each token's input of some matrices to FP8, as the kernels of a server with FP8 do."""
 
     def __init__(self, matrices: list[torch.Tensor]) -> None:
@@ -75,7 +75,7 @@ def trained(model: Any, tokenizer: Any, steps: int) -> Iterator[tuple[str, Any]]
             yield f"step {step}", model
 
 
-@torch.no_grad()
+@torch.no_grad()  # type: ignore[untyped-decorator, unused-ignore]
 def scores(model: Any, tokenizer: Any) -> dict[str, str]:
     """Returns the logprobs of the text as a user's message, and the highest logprob after each prefix of the text."""
 

@@ -52,7 +52,7 @@ def adapted(name: str, base: str, settings: dict[str, Any]) -> Any:
     return net
 
 
-@torch.no_grad()
+@torch.no_grad()  # type: ignore[untyped-decorator, unused-ignore]
 def cases(net: Any, prompts: list[list[int]]) -> list[dict[str, list[Any]]]:
     found = []
     for ids in prompts:
