@@ -53,7 +53,7 @@ def adapted(name: str, base: str, settings: dict[str, Any]) -> Any:
 
 
 @torch.no_grad()  # type: ignore[untyped-decorator, unused-ignore]
-def cases(net: Any, prompts: list[list[int]]) -> list[dict[str, list[Any]]]:
+def cases(net: Any, prompts: list[list[int]]) -> list[dict[str, object]]:
     found = []
     for ids in prompts:
         logits = net(torch.tensor([ids])).logits[0]

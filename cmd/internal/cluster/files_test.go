@@ -52,7 +52,10 @@ func TestWorkersGetTheBaseModelOfAnAdapter(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(base))
 	dir := t.TempDir()
-	require.NoError(t, fetch(dir, files, func(p filePart) ([]byte, error) { return os.ReadFile(store.path(p.SHA256)) }))
+	require.NoError(t, fetch(dir, files, func(p filePart) ([]byte, error) {
+		whole, err := os.ReadFile(store.path(p.SHA256))
+		return whole[p.At:min(int(p.At)+partBytes, len(whole))], err
+	}))
 	assert.Equal(t, want, version(dir))
 }
 
