@@ -1,4 +1,4 @@
-"""Stands in for the varlen kernels of a GPU, below the code of torch and transformers that calls them."""
+"""Stands in for the flash kernels of a GPU, below the code of torch and transformers that calls them."""
 
 import contextlib
 import itertools
@@ -71,15 +71,21 @@ def kernels():
         bounds = cu_seqlens_q, cu_seqlens_k, max_seqlen_q, max_seqlen_k
         return _out(_weights(q, k, bounds, softmax_scale, causal, window_size, softcap), q, v)
 
-    def only_varlen(*_, **__):
-        return None, of_model, None, None, None
+    def of_batch(q, k, v, **more):
+        bounds = (torch.arange(len(x) + 1, dtype=torch.int32) * x.size(1) for x in (q, k))
+        out = of_model(*(x.flatten(0, 1) for x in (q, k, v)), *bounds, q.size(1), k.size(1), **more)
+        return out.unflatten(0, q.shape[:2])
+
+    def imported(*_, **__):
+        utils = modeling_flash_attention_utils
+        return of_batch, of_model, None, utils._pad_input, utils._unpad_input
 
     with (
         torch.library._scoped_library("aten", "IMPL") as library,
         mock.patch.object(attention, "_runs_flash_attention", lambda *_: True),
         mock.patch.object(attention, "_torch_has_flash_attention", lambda: True),
         # The module keeps the kernel that it has loaded, so all its names are put back.
-        mock.patch.dict(vars(modeling_flash_attention_utils), _lazy_imports=only_varlen),
+        mock.patch.dict(vars(modeling_flash_attention_utils), _lazy_imports=imported),
     ):
         library.impl("_flash_attention_forward", of_torch, "CPU")
         library.impl("_flash_attention_backward", _torch_backward, "CPU")

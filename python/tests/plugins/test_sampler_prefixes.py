@@ -6,8 +6,10 @@ import random
 import unittest
 from unittest import mock
 
+import flash_on_cpu
 import test_sampler_engine as engines
 import torch
+from focus_rollouts._models import _attention
 from focus_rollouts.plugins._sampler import decoding, sharing, stems
 from focus_rollouts.plugins._sampler.requests import Queue, Request
 from focus_rollouts.plugins._sampler.server import Server
@@ -114,6 +116,19 @@ class PrefixesTest(unittest.TestCase):
         first = run(engine, groups(SYSTEM))
         later = run(engine, [next_turn(one, [7, 8]) for one in first])
         self.assert_logprobs(model, first + later, 0.1)
+
+    def test_flash_attention_sees_neither_the_padding_nor_the_empty_room(self) -> None:
+        calls = self.enterContext(flash_on_cpu.kernels())
+        for kind in "gemma2", "gemma3", "qwen3_5":
+            with self.subTest(kind):
+                calls.clear()
+                model = of_kind(kind)
+                engine = TransformersEngine(model, tokenizer(), 4)
+                with _attention.replaced(model.config.get_text_config(), "flash_attention_2"):
+                    first = run(engine, groups(SYSTEM[:40], SYSTEM[100:130], size=2))
+                    later = run(engine, [next_turn(one, SYSTEM[: 2 + one.seed]) for one in first])
+                self.assertTrue(calls)
+                self.assert_logprobs(model, first + later)
 
     def test_the_next_generation_has_the_new_weights(self) -> None:
         model = made()
