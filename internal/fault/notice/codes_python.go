@@ -59,9 +59,6 @@ var (
 	_ = define("sampler-blocked",
 		"The trainer's model cannot sample, because your code holds the thread that they share.",
 		"If that code waits for the model, use an asynchronous client, or put the code into a file.")
-	_ = define("sampler-no-graph",
-		"The trainer's model samples without a CUDA graph, which is slower.",
-		"For speed, set `use_vllm=True`.")
 	_ = define("rehearsal-skipped",
 		"The rehearsal could not open the job, so the training starts without it.",
 		"Fix the error above the warning. If only the trainer can read its tasks, do nothing.")

@@ -9,7 +9,7 @@ from unittest import mock
 
 import numpy
 import torch
-from focus_rollouts.plugins._sampler import decoding, loops
+from focus_rollouts.plugins._sampler import loops
 from focus_rollouts.plugins._sampler.logits import sampled
 from focus_rollouts.plugins._sampler.requests import Distribution, Queue, Request
 from focus_rollouts.plugins._sampler.transformers import TransformersEngine
@@ -217,7 +217,7 @@ class EngineTest(unittest.TestCase):
 
     def test_a_late_request_joins_the_batch(self):
         self.enterContext(mock.patch.object(loops, "_RESTART_AFTER", 0))
-        self.enterContext(mock.patch.object(decoding, "_EAGER", (1, 64)))
+        self.enterContext(mock.patch.object(loops, "_REBUILD_STEPS", 1))
         for model in made(), made("mamba", **SMALL):
             queue, asked = Queue(), requests()[1:3]
             want = answer(model, requests()[1:3])

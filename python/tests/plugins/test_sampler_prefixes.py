@@ -99,7 +99,7 @@ class PrefixesTest(unittest.TestCase):
         engine = TransformersEngine(model, tokenizer(), 6)
         known = [[5]]
         self.enterContext(mock.patch.object(stems, "PASS", 0))
-        self.enterContext(mock.patch.object(decoding, "_EAGER", (1, 1)))
+        self.enterContext(mock.patch.object(decoding, "MOST_ROOM", 1))
         self.enterContext(mock.patch.object(decoding, "ALIGNMENT", 1))
         for _ in range(25):
             cut = [

@@ -1,4 +1,4 @@
-"""Joins the pasts of several rows into a cache of transformers, whose tensors keep their shapes and addresses.
+"""Joins the pasts of several rows into a cache of transformers, into which new tokens are written in place.
 
 The known tokens are padded on the left and the new ones on the right, so a row has no gap, which a sliding window would
 count:
@@ -38,25 +38,19 @@ class BatchCache:
         self._model = model
         self._argument = cache_argument(model)
         lengths = [length for _, length in matches]
-        self.width = max(lengths)
-        self._starts = [self.width - length for length in lengths]
+        width = max(lengths)
+        self._starts = [width - length for length in lengths]
         # The mask also shows the empty room, which causal attention does not reach.
-        self._mask = devices.sent(np.arange(self.width + room) >= np.array(self._starts)[:, None], model.device)
+        self._mask = devices.sent(np.arange(width + room) >= np.array(self._starts)[:, None], model.device)
         self._cache = DynamicCache(config=model.config)
         rows = [past.prefix(length) for past, length in matches]
         matches.clear()
         for number, layer in enumerate(self._cache.layers):
             pairs = [row.pop(0) if row else (None, None) for row in rows]
             if isinstance(layer, DynamicLayer):
-                self._cache.layers[number] = _Attention(pairs, self.width, room, self._window(layer))
+                self._cache.layers[number] = _Attention(pairs, width, room, self._window(layer))
             elif hasattr(layer, "conv_states"):
                 _load_states(layer, pairs)
-
-    def write_at(self, column: torch.Tensor) -> None:
-        """Lets each pass write one token into the column that a tensor names. Without it, a pass fills all the room."""
-        for layer in self._cache.layers:
-            if isinstance(layer, _Attention):
-                layer.column = column
 
     def forward(self, ids: torch.Tensor, positions: torch.Tensor) -> torch.Tensor:
         """Runs the model on new tokens, and returns the logits after the last one of each row."""
@@ -67,6 +61,9 @@ class BatchCache:
             self._argument: self._cache,
         }
         logits: torch.Tensor = self._model(**inputs, use_cache=True, logits_to_keep=1).logits
+        for layer in self._cache.layers:
+            if isinstance(layer, _Attention):
+                layer.column += ids.size(1)
         return logits[:, -1]
 
     def pasts(self, rows: Mapping[int, Ids]) -> list[Past]:
@@ -79,18 +76,15 @@ class BatchCache:
 
     def _copied(self, rows: Mapping[int, Ids], layers: Iterable[Any]) -> list[Past]:
         copies: dict[int, list[Pair]] = {row: [] for row in rows}
-        divisible_up_to = 0 if self.recurrent_states() else math.inf
+        divisible_up_to = math.inf
         for layer in layers:
-            divisible_up_to = min(divisible_up_to, getattr(layer, "window", None) or math.inf)
+            most = 0 if hasattr(layer, "conv_states") else getattr(layer, "window", None) or math.inf
+            divisible_up_to = min(divisible_up_to, most)
             for row, ids in rows.items():
                 columns = self._starts[row], self._starts[row] + len(ids)
                 pair = layer.row(row, *columns) if isinstance(layer, _Attention) else _states(layer, row)
                 copies[row].append([None if states is None else states.clone() for states in pair])
         return [Past(ids, copies[row], len(ids) <= divisible_up_to) for row, ids in rows.items()]
-
-    def recurrent_states(self) -> list[torch.Tensor]:
-        """Returns the tensors that change again if a pass is repeated."""
-        return [states for layer in self._cache.layers for states in _states(layer, slice(None)) if states is not None]
 
     def _window(self, layer: DynamicLayer) -> int | None:
         # A config keeps every key of its file, also a sliding window that its architecture ignores.
@@ -108,7 +102,7 @@ class _Attention(DynamicLayer):  # type: ignore[misc, unused-ignore]
 
     def __init__(self, pairs: Sequence[Pair], width: int, room: int, window: int | None) -> None:
         super().__init__()
-        self.column: int | torch.Tensor = width
+        self.column = width  # where the next token goes
         self.window = window
         self.is_sliding = window is not None
         self._offset = max(0, width - window) // ALIGNMENT * ALIGNMENT if window else 0
@@ -128,16 +122,11 @@ class _Attention(DynamicLayer):  # type: ignore[misc, unused-ignore]
         keys = keys.to(values.dtype)
         self._allocate(len(keys), keys, values)
         at = self.column - self._offset
-        if isinstance(at, int):
-            self.keys[:, :, at:] = keys
-            self.values[:, :, at:] = values
-        else:
-            at = at.to(keys.device).view(1)
-            self.keys.index_copy_(2, at, keys)
-            self.values.index_copy_(2, at, values)
+        self.keys[:, :, at : at + keys.size(2)] = keys
+        self.values[:, :, at : at + keys.size(2)] = values
         return self.keys, self.values
 
-    def get_seq_length(self) -> Any:
+    def get_seq_length(self) -> int:
         return self.column
 
     def get_mask_sizes(self, *_: object) -> tuple[int, int]:
@@ -160,10 +149,10 @@ class _Attention(DynamicLayer):  # type: ignore[misc, unused-ignore]
             self.is_initialized = True
 
 
-def _states(layer: Any, rows: int | slice) -> Pair:
+def _states(layer: Any, row: int) -> Pair:
     if not hasattr(layer, "conv_states"):
         return None, None
-    return [None if states is None else states[rows] for states in (layer.conv_states[0], layer.recurrent_states[0])]
+    return [None if states is None else states[row] for states in (layer.conv_states[0], layer.recurrent_states[0])]
 
 
 def _load_states(layer: Any, pairs: Sequence[Pair]) -> None:

@@ -17,11 +17,9 @@ from transformers import LogitsProcessorList, StoppingCriteriaList
 from .._modes import without_sampling_defaults
 from . import devices, pictures
 from .decoding import Decoding
-from .graphs import Graphs
 from .pasts import Pasts
 from .prefixes import Prefixes
 from .requests import Request
-from .sharing import base_of
 from .stems import Ids
 
 if TYPE_CHECKING:
@@ -31,6 +29,7 @@ if TYPE_CHECKING:
 type Advance = Callable[[Sequence[Request], torch.Tensor], None]
 """Appends a token to each request, given one row of logits for each."""
 
+_REBUILD_STEPS = 4  # an estimate of what it costs to build a batch from its caches, in steps
 # `generate` restarts only after it has run this many times as long as a restart takes.
 _RESTART_AFTER = 8
 
@@ -43,15 +42,14 @@ class CachedLoop:
         self._pasts = pasts
         self._advance = advance
         self._prefixes = Prefixes(model, pasts)
-        self._graphs = Graphs(base_of(model))
 
     def run(self, batch: Sequence[Request], due: Callable[[], int]) -> None:
         """due: returns how many requests a new batch would have."""
         steps = max(request.tokens_left for request in batch)
-        decoding = Decoding(self._model, self._prefixes.take(list(map(_read, batch))), steps, self._graphs)
+        decoding = Decoding(self._model, self._prefixes.take(list(map(_read, batch))), steps)
         running = dict(enumerate(batch))
         wasted = 0  # the steps of rows that have ended, and of requests that wait
-        while running and decoding.room and wasted < decoding.cost * len(batch):
+        while running and decoding.room and wasted < _REBUILD_STEPS * len(batch):
             requests = list(running.values())
             ids = [request.tokens[-1].id if request.tokens else request.prompt[-1] for request in requests]
             self._advance(requests, decoding.logits(list(running), ids))
