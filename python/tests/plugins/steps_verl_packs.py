@@ -142,6 +142,15 @@ class PacksTest(WithWorkers):
         self.begin(FSDP1, *KL, lora, "actor.use_dynamic_bsz=false", "rollout.temperature=0.7")
         self.assert_packs("actor")
 
+    def test_the_proof_needs_no_more_memory_than_a_micro_batch(self):
+        self.save()
+        self.begin("rollout={log_prob_use_dynamic_bsz: true, log_prob_max_token_len_per_gpu: 60}")
+        self.ranks.run(watch_padded_passes)
+        self.assert_packs("actor")
+        for passes in self.ranks.run(lambda worker: worker.padded_passes):
+            self.assertEqual([has_entropy for _, has_entropy in passes], [False, False])
+            self.assertLessEqual(max(tokens for tokens, _ in passes), 60)
+
     def test_fsdp2_with_lora_and_a_rank_without_a_trained_token(self):
         self.save()
         self.begin("model={lora_rank: 4, lora: {merge: true}}")
@@ -182,6 +191,20 @@ class HybridTest(WithWorkers):
             self.has_image = True
             self.begin("model.use_remove_padding=false")
             self.assert_falls_back("images")
+
+
+def watch_padded_passes(worker):
+    engine, worker.padded_passes = worker.actor.engine, []
+    usual = engine.prepare_model_outputs
+
+    def watched(*, micro_batch, **more):
+        found = usual(micro_batch=micro_batch, **more)
+        if not micro_batch["use_remove_padding"]:
+            tokens = len(micro_batch) * max(map(len, micro_batch["input_ids"].unbind()))
+            worker.padded_passes.append((tokens, "entropy" in found))
+        return found
+
+    engine.prepare_model_outputs = watched
 
 
 def give_up(worker):

@@ -30,6 +30,8 @@ def compared(
     """
     pack, chosen = next(((pack, chosen) for pack in packs if (chosen := _chosen(rows, pack, limit))), (packs[0], []))
     single = chosen or pack[:1]  # A rank with nothing to compare makes its passes too.
+    # If only one sequence fits into a pass, the noise comes from the other rounding alone.
+    reshaped = [*single, single[0]][: _room(rows, single, limit)]
 
     def trained(step: Callable[..., Any], batch: TensorDict, numbers: list[int]) -> torch.Tensor:
         _, output = step(index_select_tensor_dict(batch, numbers), loss_function=None, forward_only=True)
@@ -38,6 +40,8 @@ def compared(
         found = torch.cat([of_rows[number][rows.predictors[number]] for number in single])
         return found if chosen else found[:0]
 
+    # For padded sequences, verl computes these two from all logits at once, whatever the user has set to save memory.
+    data = with_switches(data, calculate_entropy=False, calculate_sum_pi_squared=False)
     flat = with_switches(data, use_remove_padding=True)
     # Padded sequences cannot see each other, whatever the model and its kernels are.
     padded = with_switches(data, use_remove_padding=False)
@@ -47,14 +51,18 @@ def compared(
             engine._autocast_dtype,
             packed=lambda: trained(functools.partial(packed_step, engine), flat, pack),
             single=lambda: trained(engine.forward_step, padded, single),
-            reshaped=lambda: trained(engine.forward_step, padded, [*single, single[0]]),
+            reshaped=lambda: trained(engine.forward_step, padded, reshaped),
             group=engine.get_data_parallel_group(),
         )
 
 
 def _chosen(rows: Sequences, pack: list[int], limit: int) -> list[int]:
-    """Returns the sequences of a pack that are worth comparing. With one more of them, they still fit into a pass."""
+    """Returns the sequences of a pack that are worth comparing. They leave room for one more, if two fit into a pass."""
     trained = [number for number in pack if len(rows.predictors[number])]
     chosen = [trained[place] for place in _proof.chosen([rows.needed[number] for number in trained])]
-    longest = max((len(rows.ids[number]) for number in chosen), default=1)
-    return chosen[: max(1, limit // longest - 1)]
+    return chosen[: max(1, _room(rows, chosen, limit) - 1)]
+
+
+def _room(rows: Sequences, numbers: list[int], limit: int) -> int:
+    """Returns how many of these sequences fit into a padded pass, but at least 1."""
+    return max(1, limit // max((len(rows.ids[number]) for number in numbers), default=1))
