@@ -131,6 +131,18 @@ class Models(Case):
         self.check(copy.deepcopy(model))
         self.assertTrue(all(weight.grad is None for weight in model.parameters()))
 
+    def test_a_compiled_model_does_not_trace_the_plan(self):
+        self.addCleanup(torch.compiler.reset)
+        usual, traced = Tree.prepared, []
+
+        def watched(*args):
+            traced.append(torch.compiler.is_compiling())
+            return usual(*args)
+
+        self.enterContext(mock.patch.object(Tree, "prepared", watched))
+        self.check(trainable("qwen3_5_text"), lambda model: model.compile(backend="eager"))
+        self.assertEqual(set(traced), {False})
+
     def test_several_backward_passes_of_one_pack(self):
         model = trainable("gemma2")
         total = hf.logprobs(model, packed(0)).sum()

@@ -6,6 +6,7 @@
 2. The tree is an argument of each call, so a checkpoint repeats a layer with the tree of its own pass.
 3. A call without a tree computes what the model computed before.
 4. A layer that does not follow the tree raises.
+5. `torch.compile` leaves out the steps that read the tree, or it would trace their planning again for each pack.
 
 `plan` says what to compute. `attention` and `linear` compute it, and `layers` puts them into a model.
 """

@@ -20,6 +20,7 @@ STEP = "attention"
 _GQA = {"enable_gqa": True} if "enable_gqa" in inspect.signature(varlen.varlen_attn).parameters else {}
 
 
+@torch.compiler.disable  # type: ignore[untyped-decorator, unused-ignore]
 def attend(
     module: torch.nn.Module,
     query: torch.Tensor,

@@ -29,6 +29,7 @@ def _histories(ends: plan.Indices, width: int, device: torch.device) -> _Histori
     return _Histories(*(on_device(x, device) for x in (found[:, -1], sources, reads, found.reshape(-1, 1) < 0)))
 
 
+@torch.compiler.disable  # type: ignore[untyped-decorator, unused-ignore]
 def convolve(
     tree: Tree, mixer: Any, usual: Callable[..., torch.Tensor], x: torch.Tensor, *args: object, **more: object
 ) -> torch.Tensor:
@@ -69,6 +70,7 @@ def _scans(ends: plan.Indices, device: torch.device) -> _Scans:
     return _Scans(scans, *(on_device(x, device) for x in (tokens, padding[:, None], places)))
 
 
+@torch.compiler.disable  # type: ignore[untyped-decorator, unused-ignore]
 def scan(
     tree: Tree,
     _: object,
