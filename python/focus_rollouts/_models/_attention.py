@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING
 
 import torch
 
+from . import _replacing
+
 if TYPE_CHECKING:
     from transformers import PreTrainedConfig
 
@@ -21,14 +23,8 @@ def of(config: PreTrainedConfig) -> str:
     return str(getattr(config, SETTING, "an unknown kind of attention"))
 
 
-@contextlib.contextmanager
-def replaced(config: PreTrainedConfig, name: str) -> Iterator[None]:
-    usual = getattr(config, SETTING)
-    try:
-        setattr(config, SETTING, name)
-        yield
-    finally:
-        setattr(config, SETTING, usual)
+def replaced(config: PreTrainedConfig, name: str) -> contextlib.AbstractContextManager[None]:
+    return _replacing.replaced(config, SETTING, name)
 
 
 @contextlib.contextmanager

@@ -15,11 +15,11 @@ from verl.utils.device import get_device_name
 from verl.utils.tensordict_utils import get_non_tensor_data, index_select_tensor_dict
 from verl.workers.engine.fsdp import transformer_impl
 
+from ..._models._replacing import replaced
 from .. import _costs
 from .._passes import Sorted
 from .merging import KNOWN_INPUTS, Sequences, packed_step, with_switches
 from .proving import compared
-from .replacing import replaced
 from .settings import OTHER_HOOKS, MicroBatch
 
 if TYPE_CHECKING:

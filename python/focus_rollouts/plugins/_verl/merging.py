@@ -14,9 +14,9 @@ from numpy.typing import NDArray
 from verl.utils.tensordict_utils import assign_non_tensor
 
 from ..._models import _tree
+from ..._models._replacing import replaced
 from ..._models._tree import parts
 from ..._models._tree.tree import on_device
-from .replacing import replaced
 
 if TYPE_CHECKING:
     from tensordict import TensorDict

@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any, Protocol
 import torch
 import transfer_queue as tq
 
+from ..._models._replacing import replaced
 from .._jobfile import JobFile, refuse
 from .._passes import Sorted
 from .._updates import Part, by_rollout, by_weight, count_as_groups, count_rollouts, deal
 from . import critic, loss, padding, shares
 from .carried import Carried
 from .packs import Packs
-from .replacing import replaced
 from .settings import MicroBatch, split_batch_problems, split_critic_problems
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""Replaces a part of verl for a while, where verl has no hook."""
+"""Replaces a part of another library for a while, where it has no hook."""
 
 from __future__ import annotations
 
