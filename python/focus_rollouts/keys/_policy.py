@@ -43,8 +43,8 @@ class PolicyLocal(TypedDict, total=False):
     """Says which logprobs are recorded. processed: those after temperature and truncation. raw: those before. At
     temperature 1 without truncation they are the same. Default processed."""
     model: _forms.Text
-    """A checkpoint of Llama, Qwen3 or dense Granite: its folder, or its name on Hugging Face, such as
-    Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
+    """A checkpoint or LoRA adapter of Llama, Qwen3 or dense Granite: its folder, or its name on Hugging Face, such
+    as Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
     response_template: Mapping[Any, Any]
     """Describes the model's replies, in the form of `response_template` in transformers. It takes the place of the
     parser that focus would choose. With {}, no response template is used. Default: that of the tokenizer, if no
@@ -231,8 +231,8 @@ class PolicyTinylm(TypedDict, total=False):
     """Says which logprobs are recorded. processed: those after temperature and truncation. raw: those before. At
     temperature 1 without truncation they are the same. Default processed."""
     model: _forms.Text
-    """A checkpoint of Llama, Qwen3 or dense Granite: its folder, or its name on Hugging Face, such as
-    Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
+    """A checkpoint or LoRA adapter of Llama, Qwen3 or dense Granite: its folder, or its name on Hugging Face, such
+    as Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. Default: the embedded model."""
     response_template: Mapping[Any, Any]
     """Describes the model's replies, in the form of `response_template` in transformers. It takes the place of the
     parser that focus would choose. With {}, no response template is used. Default: that of the tokenizer, if no
