@@ -20,8 +20,8 @@ def evaluating(model: torch.nn.Module) -> contextlib.AbstractContextManager[None
 def casting_once(model: torch.nn.Module, free_bytes: float) -> contextlib.AbstractContextManager[None]:
     """Lets autocast keep its copies of frozen weights too, within a block that computes no gradients.
 
-    It keeps only those of weights that require a gradient, and casts the others again in each pass. So it still does
-    if the copies would take more than half of the free memory.
+    Autocast keeps a copy only of a weight that requires a gradient, and casts the others again in each pass. Nothing
+    changes if the copies would take more than half of the free memory.
     """
     frozen = [weight for weight in model.parameters() if weight.dtype == torch.float32 and not weight.requires_grad]
     fits = sum(weight.nbytes for weight in frozen) <= free_bytes
