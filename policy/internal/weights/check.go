@@ -11,11 +11,11 @@ import (
 	"focus/policy/tinylm"
 )
 
-// These are limits on the difference between two sets of logprobs, in nats.
+// These are limits on the mean difference between two sets of logprobs, in nats.
 const (
-	// maxIdentical is the largest mean difference between two answers of one server with the same weights in float32.
+	// maxIdentical is the largest difference between two answers of one server with the same weights in float32.
 	maxIdentical = 1e-5
-	// maxRoundingIfUnchanged takes the place of [rounding.Limit] for a server that answers exactly as before the update.
+	// maxRoundingIfUnchanged holds beside [rounding.Limit] for a server that answers exactly as before the update.
 	maxRoundingIfUnchanged = 0.05
 )
 
@@ -87,9 +87,14 @@ func (k *rank) check(ctx context.Context, reference *tinylm.Engine, changed []*r
 
 func (k *rank) compare(source string, want []prediction) error {
 	d := rounding.Distance(logprobsOf(want), logprobsOf(k.after))
-	// A rank that answers exactly as before has probably ignored the load, so it gets the lower limit. It
-	// can still pass, because a training step may change almost nothing.
-	if d > rounding.Limit || d > maxRoundingIfUnchanged && k.unchanged() {
+	isOther := d > rounding.Limit
+	// A rank that answers exactly as before has probably ignored the load. So all its logprobs count, because an
+	// update moves the unlikely ones most. It can still pass, because a training step may change almost nothing.
+	if !isOther && k.unchanged() {
+		d = meanDifference(want, k.after)
+		isOther = d > maxRoundingIfUnchanged
+	}
+	if isOther {
 		return fmt.Errorf("it reported success, but its logprobs differ from those of %s by %.2g on average (for a server that quantises, set policy.trust_weights)", source, d)
 	}
 	k.finding += fmt.Sprintf("; difference to %s: %.2g", source, d)
