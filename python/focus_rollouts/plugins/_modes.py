@@ -8,13 +8,15 @@ from collections.abc import Iterator, Sequence
 import torch
 from transformers import GenerationConfig
 
+from .._models._replacing import replaced
+
 
 def evaluating(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
     """Puts the model into evaluation mode within a block.
 
     That switches off dropout, and also gradient checkpointing, which would make the layers ignore their cache.
     """
-    return _replaced([module for module in model.modules() if module.training], "training", False)
+    return _replaced_in_all([module for module in model.modules() if module.training], "training", False)
 
 
 def casting_once(model: torch.nn.Module, free_bytes: float) -> contextlib.AbstractContextManager[None]:
@@ -25,7 +27,7 @@ def casting_once(model: torch.nn.Module, free_bytes: float) -> contextlib.Abstra
     """
     frozen = [weight for weight in model.parameters() if weight.dtype == torch.float32 and not weight.requires_grad]
     fits = sum(weight.nbytes for weight in frozen) <= free_bytes
-    return _replaced(frozen if fits else [], "requires_grad", True)
+    return _replaced_in_all(frozen if fits else [], "requires_grad", True)
 
 
 def without_sampling_defaults(model: torch.nn.Module) -> contextlib.AbstractContextManager[None]:
@@ -34,16 +36,12 @@ def without_sampling_defaults(model: torch.nn.Module) -> contextlib.AbstractCont
     An example is a repetition penalty.
     """
     owners = [module for module in model.modules() if "generation_config" in vars(module)]
-    return _replaced(owners, "generation_config", GenerationConfig())
+    return _replaced_in_all(owners, "generation_config", GenerationConfig())
 
 
 @contextlib.contextmanager
-def _replaced(owners: Sequence[object], name: str, value: object) -> Iterator[None]:
-    before = [getattr(owner, name) for owner in owners]
-    try:
+def _replaced_in_all(owners: Sequence[object], name: str, value: object) -> Iterator[None]:
+    with contextlib.ExitStack() as stack:
         for owner in owners:
-            setattr(owner, name, value)
+            stack.enter_context(replaced(owner, name, value))
         yield
-    finally:
-        for owner, own in zip(owners, before, strict=True):
-            setattr(owner, name, own)
