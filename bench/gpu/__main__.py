@@ -34,11 +34,13 @@ def main() -> int:
     parser.add_argument("--out", type=pathlib.Path, default="runs/gpu", help="the folder for results.json and the logs")
     parser.add_argument("--device", choices=["cuda", "cpu"], default="cuda", help="cpu takes tiny shapes")
     parser.add_argument("--size", choices=["small", "large"], help="of the shapes (default: by the GPU's memory)")
-    parser.add_argument("--seed", type=int, default=1, help="changes the sequences and their lengths")
+    parser.add_argument("--seed", type=int, default=1, help="changes the weights, the sequences and their lengths")
     parser.add_argument("--profile", action="store_true", help="writes the profiler's tables into the logs")
     args = parser.parse_args()
     skipped = chosen(parser, args.skip)
     checks = [check for check in chosen(parser, args.checks) if check not in skipped]
+    if not checks:
+        parser.error("--skip leaves no check to run")
     if args.seed < 0:
         parser.error("--seed must be at least 0")
     if problem := machine.problem(args.device):
@@ -46,7 +48,10 @@ def main() -> int:
 
     found = machine.describe(args.device)
     settings = Settings(args.device, args.size or found.size, args.seed, args.profile)
-    report = Report(args.out, found, settings)
+    try:
+        report = Report(args.out, found, settings)
+    except OSError as error:
+        parser.error(f"--out must name a folder that can be written: {error}")
     multiprocessing.set_forkserver_preload(["focus_rollouts.plugins.trl"])
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
