@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 
 import hydra
 import numpy
@@ -93,6 +94,14 @@ class FitTest(PluginTest):
             for engine in sorted(file.stem for file in (CONFIGS / "model_engine").glob("*.yaml")):
                 config = hydra.compose("ppo_trainer", [f"model_engine={engine}"])
                 self.assertEqual(KNOWN.unknown(list(flat(OmegaConf.to_container(config)))), [], engine)
+
+    def test_the_plug_in_reaches_each_worker_of_a_group(self):
+        environment = ray_settings(self.dir) | RAY_TUNING
+        command = [sys.executable, pathlib.Path(__file__).with_name("asking.py")]
+        printed = subprocess.check_output(command, env=os.environ | environment, text=True, timeout=600)
+        [answers] = re.findall("^answers: (.*)", printed, re.MULTILINE)
+        reason = "packs need the strategy fsdp or fsdp2, and the engine is object"
+        self.assertEqual(json.loads(answers), [{"actor": reason}] * 2)
 
     def test_ray_gets_the_cpus_that_verl_reserves(self):
         for name, text in {"focus": "", "python3": '[ "$1" != -m ] || printf "%s\\n" "$@"'}.items():
