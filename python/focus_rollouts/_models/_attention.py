@@ -23,6 +23,10 @@ def of(config: PreTrainedConfig) -> str:
     return str(getattr(config, SETTING, "an unknown kind of attention"))
 
 
+def supports_sdpa(model: torch.nn.Module) -> bool:
+    return bool(getattr(model, "_supports_sdpa", False))
+
+
 def replaced(config: PreTrainedConfig, name: str) -> contextlib.AbstractContextManager[None]:
     return _replacing.replaced(config, SETTING, name)
 

@@ -38,7 +38,7 @@ class InternalsTest(ScriptTest):
         files = [file for file in files if not any(other in file for other in ("verl", "skyrl", "slime", "miles"))]
         users = {file: used for file in files if (used := private.intersection(foreign_names(file)))}
         self.assertIn("_tokenizer", users.pop("plugins/_trl/internals.py"))
-        self.assertEqual(users, {"_models/_attention.py": {"_attn_implementation"}})
+        self.assertEqual(users, {"_models/_attention.py": {"_attn_implementation", "_supports_sdpa"}})
 
     def test_a_release_without_a_name_is_refused(self):
         init = GRPOTrainer.__init__

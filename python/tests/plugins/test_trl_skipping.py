@@ -136,14 +136,15 @@ class SkippingTest(PluginTest):
         self.assertEqual([line["entropy"] > 0 for line in got.log], [True, True, False])
 
     def test_folds_and_trees_keep_their_divisors(self):
-        silent = [dataclasses.replace(row, group="other") for row in groups(False)]
+        # The second group has other ids than the first, so a pack cannot compute it for free.
+        silent = [dataclasses.replace(row, group="other") for row in groups(True, False)[4:]]
         for rows, loss in (in_two(groups(True) + silent), "grpo"), (tree_and_group()[0] + silent, "dapo"):
             with self.subTest(loss):
                 got = self.train(rows, whole=False, loss_type=loss)
                 with mock.patch.object(dealing, "may_skip", return_value=False):
                     want = self.train(rows, whole=False, loss_type=loss)
                 self.assert_same_update(got, want)
-                self.assertLess(len(got.passes), len(want.passes))
+                self.assertLess(*(sum(ids.numel() for ids in one.passes) for one in (got, want)))
 
     def test_a_prompt_is_computed_once_and_other_steps_make_no_pass(self):
         rows = groups(False, True, False, False)

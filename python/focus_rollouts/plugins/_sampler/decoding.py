@@ -51,4 +51,5 @@ def _for_one_token(model: PreTrainedModel) -> str:
     config = model.config.get_text_config()
     if (own := _attention.of(config)) in ("eager", "sdpa"):
         return own
-    return "sdpa" if model._supports_sdpa and not getattr(config, "attn_logit_softcapping", None) else "eager"
+    has_cap = getattr(config, "attn_logit_softcapping", None)
+    return "sdpa" if _attention.supports_sdpa(model) and not has_cap else "eager"
