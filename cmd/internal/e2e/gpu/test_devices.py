@@ -180,7 +180,7 @@ class DevicesTest(unittest.TestCase):
 
     def test_planted_mix_ups_are_found(self) -> None:
         for train, *mix_up in [
-            (packs, Decoding, "__init__", ", device=model.device", ""),
+            (packs, Decoding, "__init__", "= model.device", "= torch.device('cpu')"),
             (packs, devices, "sent", ".to(device, ", ".to('cpu', "),
             (packs, RowsTrainer, "_tensors", "self.accelerator.device", "'cpu'"),
             (packs, Packed, "scores", "(x, device=device)[None]", "(x)[None]"),
