@@ -63,7 +63,7 @@ func anchors(page string) (all []string) {
 
 func TestLinksLeadSomewhere(t *testing.T) {
 	anchorsOf := map[string][]string{}
-	for _, page := range append(files(t, folders+"/**/*.md"), "README.md", "CHANGELOG.md") {
+	for _, page := range append(files(t, folders+"/**/*.md"), "README.md", "CHANGELOG.md", ".ci/README.md", ".github/CONTRIBUTING.md") {
 		for _, link := range links(read(t, page)) {
 			if strings.Contains(link, "://") {
 				continue

@@ -1,4 +1,4 @@
-"""The advantages of slime, NeMo-RL and prime-rl. They need clones, so CI does not run this; see docs/development.md."""
+"""The advantages of slime, NeMo-RL and prime-rl. They need clones, so CI does not run this; see .ci/README.md."""
 
 import dataclasses
 import enum

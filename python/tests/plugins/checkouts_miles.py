@@ -1,4 +1,4 @@
-"""miles' own parser and train.py with the plug-in. It needs a clone, so CI does not run this; see docs/development.md."""
+"""miles' own parser and train.py with the plug-in. It needs a clone, so CI does not run this; see .ci/README.md."""
 
 import argparse
 import dataclasses

@@ -1,4 +1,4 @@
-"""miles' own train_async.py, with weights that change. It needs a clone, so CI does not run this; see docs/development.md."""
+"""miles' own train_async.py, with weights that change. It needs a clone, so CI does not run this; see .ci/README.md."""
 
 import miles_on_cpu
 import torch

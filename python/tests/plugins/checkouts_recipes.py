@@ -1,4 +1,4 @@
-"""The published recipes, with the parsers of slime and miles. It needs clones, so CI does not run this; see docs/development.md."""
+"""The published recipes, with the parsers of slime and miles. It needs clones, so CI does not run this; see .ci/README.md."""
 
 import argparse
 import unittest

@@ -1,6 +1,6 @@
 """slime's own train_async.py and train.py, with its rollout manager, data source, schedule and loss.
 
-It needs a clone, so CI does not run this; see docs/development.md.
+It needs a clone, so CI does not run this; see .ci/README.md.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""A critic with the code of slime and miles. It needs clones, so CI does not run this; see docs/development.md."""
+"""A critic with the code of slime and miles. It needs clones, so CI does not run this; see .ci/README.md."""
 
 import itertools
 import sys

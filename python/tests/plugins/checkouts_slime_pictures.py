@@ -1,4 +1,4 @@
-"""slime's data source and conversion with pictures. It needs a clone, so CI does not run this; see docs/development.md."""
+"""slime's data source and conversion with pictures. It needs a clone, so CI does not run this; see .ci/README.md."""
 
 import functools
 import json

@@ -1,6 +1,6 @@
 """The contract, with slime's `_convert_samples_to_train_data`, `build_dp_schedule`, `loss_function` and `policy_loss_function`.
 
-It needs a clone, so CI does not run this; see docs/development.md.
+It needs a clone, so CI does not run this; see .ci/README.md.
 """
 
 import functools

@@ -1,4 +1,4 @@
-"""Plays tiny jobs in which features meet, and checks every row. $FOCUS is the program. See docs/development.md."""
+"""Plays tiny jobs in which features meet, and checks every row. $FOCUS is the program. See .ci/README.md."""
 
 import argparse
 import os
