@@ -173,6 +173,9 @@ type VolatileInfo struct {
 	// ToolChanges counts how often the environment had changed its tools before the last turn of this row. Each
 	// change has begun a context version, and is no fold.
 	ToolChanges int `json:"tool_changes,omitempty"`
+	// Earned has, for each turn of the row, the part of `return` that had counted before it. Its last number also holds
+	// for all later turns. Rows of releases before 0.9.0 lack it.
+	Earned []float64 `json:"earned,omitempty"`
 }
 
 // DiffInfo is the change of one file.

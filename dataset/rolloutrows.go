@@ -54,6 +54,7 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 		if err := r.fill(s, region, r.credited(region.Turns[0])); err != nil {
 			return nil, fmt.Errorf("row %d: %w", i, err)
 		}
+		s.noteEarned(region.Turns, r.end.Earned)
 		s.Info.Invalid = r.invalid(region)
 		s.Valid = s.Info.Invalid == ""
 		if err := r.describe(s, region.Turns); err != nil {

@@ -36,7 +36,7 @@ func Encode(rows []*Sample) (Encoded, error) {
 		}
 		size += s.bytes(info)
 		if size > math.MaxInt32 {
-			return nil, fmt.Errorf("the rows of task %s take more than 2 GiB", s.TaskID)
+			return nil, fmt.Errorf("the training sequences of task %s take more than 2 GiB, which is the most for one group of a batch: lower search.size, or record fewer arrays", s.TaskID)
 		}
 		encodeRow(batch.Field, bound, &sampleRow{s, info})
 	}

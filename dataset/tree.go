@@ -71,6 +71,9 @@ type Checkpoint struct {
 	EstimatedReward *float64 `json:",omitempty"`
 	// Lots is [Info].Lots.
 	Lots []LotInfo `json:",omitempty"`
+	// Earned has the part of the rollout's return that had counted before each of its turns, where that is not 0. If it
+	// is nil, the rows have no [VolatileInfo].Earned.
+	Earned map[*rollout.Turn]float64 `json:"-"`
 	// Probe marks a rollout that only estimates a value.
 	Probe bool
 	// LeftOut says why the rollout is not trained, such as InvalidPruned,

@@ -63,6 +63,9 @@ func (c Converter) Convert(t *search.Tree) (dataset.Tree, error) {
 		if n.Parent == n.Expansion.From {
 			at.Note = n.Expansion.Note
 		}
+		if n.State.Done() {
+			at.Earned = c.shares().Earned(n.State)
+		}
 		at.Advantages, at.Weight = credits.Turns(int(n.ID))
 		at.Weights = c.turnWeights(t, n, credits)
 		out.Nodes = append(out.Nodes, at)
