@@ -31,7 +31,7 @@ KEYS = "[Job keys](keys.md) explains each key, with its type and default."
 
 # The names of `from focus_rollouts import …`. The names of MODULES come under their module.
 TOPICS = {
-    "Jobs": ["play", "Job", "AsyncJob", "Batch", "Evaluation", "Rollout", "JobError", "NoTasksLeft"],
+    "Jobs": ["play", "Job", "AsyncJob", "Batch", "Group", "Evaluation", "Rollout", "JobError", "NoTasksLeft"],
     "Runs": ["Run", "RunError"],
     "Training sequences and groups": [
         "Row",
@@ -40,6 +40,7 @@ TOPICS = {
         "weighted",
         "old_logprobs",
         "importance",
+        "token_versions",
         "whitened",
         "gae",
         "arrays",

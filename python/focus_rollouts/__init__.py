@@ -11,7 +11,9 @@ from . import context, scoring, search, trainers
 from ._drift import check_logprobs
 from ._play import play
 from ._protocol._wire import JobError, NoScoreError, NoTasksLeft
+from ._rows._group import Group
 from ._rows._pictures import pictures
+from ._rows._versions import token_versions
 from .aio import AsyncJob
 from .batch import Batch
 from .context import AppendOnly, ContextTools, Segments, Summarize
@@ -36,6 +38,7 @@ __all__ = [
     "CreditWarning",
     "Episode",
     "Evaluation",
+    "Group",
     "Job",
     "JobError",
     "NoScoreError",
@@ -62,6 +65,7 @@ __all__ = [
     "play",
     "scoring",
     "search",
+    "token_versions",
     "trainable",
     "trainers",
     "weighted",

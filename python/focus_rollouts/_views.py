@@ -1,16 +1,21 @@
-"""Rows whose values for each token stay in the Arrow batch. As Python objects, they would take ten times the memory."""
+"""Reads the record batch of a group: as Python objects, or as views whose values for each token stay in Arrow's memory."""
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
+import json
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
 
-from ._protocol._large import Tasks
+from ._protocol._large import Json, Resolver, Tasks
+from ._rows._pictures import File, with_files
 from .row import Row
-from .run import _with_added_keys
+from .run import _rows_of, _with_added_keys
+
+_MAX_COLUMN_BYTES = 2**31 - 1  # Arrow's offsets have 32 bits
 
 _OF_TOKENS = (
     "token_ids",
@@ -24,12 +29,77 @@ _OF_TOKENS = (
 )
 
 
-def viewed_rows(record: pa.RecordBatch, tasks: Tasks | None = None) -> list[Row]:
-    """Returns the rows of a record batch of `samples`, without their `messages`.
+@dataclasses.dataclass(frozen=True, eq=False)
+class SentGroup:
+    """A group as the job has sent it.
 
-    A read-only `memoryview` stands for each list of T entries. The functions of `row` read it as they read a list, and
-    `numpy.asarray` takes it without a copy. But it never equals a list, and it cannot be pickled.
+    task: the JSON of its whole task if that has large values, to which the rows only refer. Otherwise it is empty.
+    keeps_references: says that `info` keeps these references when the rows are read.
+    files: those of its pictures, by their hashes.
     """
+
+    record: pa.RecordBatch
+    task: bytes
+    keeps_references: bool
+    files: dict[str, File]
+
+    def __len__(self) -> int:
+        return int(self.record.num_rows)
+
+    @property
+    def repeats_task(self) -> bool:
+        return bool(self.task) and not self.keeps_references
+
+    def resolver(self) -> Resolver:
+        text = self.task  # rows keep the function, so it must not keep the batch
+
+        def resolve(_: Json) -> Json:
+            return dict(json.loads(text))
+
+        return resolve
+
+    def rows(self) -> list[Row]:
+        tasks = Tasks(self.resolver())
+        rows = list(_rows_of(self.record, tasks))
+        for row in rows if self.repeats_task else ():
+            row["info"] = tasks.repeated(row["info"], self.task)
+        return self._with_files(rows)
+
+    def views(self) -> list[Row]:
+        return self._with_files(viewed_rows(self.record, Tasks(self.resolver())))
+
+    def _with_files(self, rows: list[Row]) -> list[Row]:
+        return [with_files(row, self.files.__getitem__) for row in rows] if self.files else rows
+
+    def check_size(self) -> None:
+        """Refuses a group whose `chunk` Arrow cannot hold."""
+        size = self.record["info"].nbytes + len(self) * len(self.task)
+        if self.repeats_task and size > _MAX_COLUMN_BYTES:
+            raise ValueError(
+                f"the {len(self)} training sequences of task {self.record['task_id'][0]} repeat its columns, which takes "
+                f"{size / 2**30:.1f} GiB, and a chunk of a table holds 2 GiB: use batch.views() or batch.arrays(), "
+                "or start a new run with `output.large_columns: once`"
+            )
+
+    def chunk(self) -> pa.RecordBatch:
+        """Returns the group as a chunk of `Batch.table`."""
+        record = self.record
+        if not self.repeats_task:
+            return record
+        tasks = Tasks(self.resolver())
+        infos = pa.array(tasks.repeated(text, self.task) for text in record["info"].to_pylist())
+        columns = [infos if name == "info" else record[name] for name in record.schema.names]
+        return pa.RecordBatch.from_arrays(columns, schema=record.schema)
+
+
+def picture_hashes(record: pa.RecordBatch) -> set[str]:
+    if "pictures" not in record.schema.names:
+        return set()
+    return set(record["pictures"].flatten().field("sha256").to_pylist())
+
+
+def viewed_rows(record: pa.RecordBatch, tasks: Tasks | None = None) -> list[Row]:
+    """Returns the rows of a record batch of `samples`, as `Group.views` describes them."""
     names = record.schema.names
     columns: dict[str, list[Any]] = {name: _cells(record[name]) for name in _OF_TOKENS if name in names}
     columns["messages"] = [None] * record.num_rows

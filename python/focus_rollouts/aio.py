@@ -22,7 +22,7 @@ class AsyncJob:
         async with AsyncJob(Job("job.yaml")) as job:
             batch = await job.batch(groups=8)
 
-    `batch`, `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe` and `warnings` take the same arguments as in `Job`.
+    `batch`, `play`, `record_step`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe` and `warnings` take the same arguments as in `Job`.
     So does `paused`, which needs `async with`.
 
     job: The job. If you make it within your coroutine, its async objects run in your event loop.
@@ -35,6 +35,7 @@ class AsyncJob:
         self.play, self.evaluate = self._awaited(job.play), self._awaited(job.evaluate)
         self.update_weights, self.describe = self._awaited(job.update_weights), self._awaited(job.describe)
         self.open_rollout = self._awaited(job.open_rollout)
+        self.record_step = self._awaited(job.record_step)
         self.warnings = self._awaited(job.warnings)
         self.state_dict, self.load_state_dict = self._awaited(job.state_dict), self._awaited(job.load_state_dict)
 

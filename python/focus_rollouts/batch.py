@@ -4,19 +4,20 @@ from __future__ import annotations
 
 import functools
 import json
-from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, overload
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, Self, overload
 
+import numpy as np
 import pyarrow as pa
 
-from ._protocol._large import ONCE, Json, Resolver, Tasks
+from ._protocol._large import ONCE
 from ._reading._stored import episodes_of
 from ._reading._summary import counted
-from ._rows._pictures import File, with_files
-from ._views import array_entries, viewed_rows
+from ._rows._group import Group, viewed
+from ._rows._pictures import File
+from ._views import SentGroup, array_entries, picture_hashes
 from .named import _decoded
 from .row import Row
-from .run import _rows_of
 from .scoring import Episode
 
 if TYPE_CHECKING:
@@ -25,10 +26,11 @@ if TYPE_CHECKING:
 _TASK = b"focus.task."
 
 
-class Batch(Sequence[list[Row]]):
-    """A sequence of groups, as `Job.batch` and `Job.play` return it. Each group is a list of `Row`.
+class Batch(Sequence[Group]):
+    """A sequence of groups, as `Job.batch` and `Job.play` return it. Each `Group` is a list of `Row`.
 
-    The training sequences of a group become Python objects when you first read that group. `table` and `arrays` copy nothing, except the large columns of tasks, which `output.large_columns: once` avoids.
+    A batch takes about 22 bytes for each token, and eight times as much once you read its rows. `pack`, `gae`, the converters,
+    `views` and `arrays` read no row. Nor does `table`, but it repeats the large columns of tasks unless the job has `output.large_columns: once`.
 
     stream: The Arrow IPC stream that the job has sent.
     metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.
@@ -36,115 +38,136 @@ class Batch(Sequence[list[Row]]):
     version: The name of the newest weights.
     """
 
+    _updates = 0  # The number of weight updates before the batch. Pickles of releases before 0.9.0 lack it.
+
     def __init__(self, stream: pa.Buffer) -> None:
         reader = pa.ipc.open_stream(stream)
         step: Step = json.loads(reader.schema.metadata[b"focus.step"])
         keys = reader.schema.metadata
-        self._figures: str = keys.pop(b"focus.figures", b"").decode()  # for `Job._play_group`
+        figures = keys.pop(b"focus.figures", b"").decode()
         # The job sends a task with large values once, and its rows have references.
-        self._tasks = {int(key.removeprefix(_TASK)): keys.pop(key) for key in list(keys) if key.startswith(_TASK)}
-        self._keeps_references = keys.get(b"focus.format") == b"%d" % ONCE
-        lost_keys = self._tasks or self._figures
-        self._records = [record.replace_schema_metadata(keys) for record in reader] if lost_keys else list(reader)
-        self._groups: dict[int, list[Row]] = {}
-        self._files: dict[str, File] = {}
-        self._table = pa.Table.from_batches(self._records, reader.schema.with_metadata(keys))
+        tasks = {int(key.removeprefix(_TASK)): keys.pop(key) for key in list(keys) if key.startswith(_TASK)}
+        keeps_references = keys.get(b"focus.format") == b"%d" % ONCE
+        records = [record.replace_schema_metadata(keys) for record in reader] if tasks or figures else list(reader)
+        self._schema = reader.schema.with_metadata(keys)
+        self._sent = [SentGroup(one, tasks.get(at, b""), keeps_references, {}) for at, one in enumerate(records)]
+        texts = figures.split("\n") if figures else [""] * len(records)
+        self._groups = [Group._unread(sent, text) for sent, text in zip(self._sent, texts, strict=True)]
+        self._updates = step["updates"]
         self.metrics: dict[str, float] = step["metrics"] or {}
         self.bound: dict[str, Any] = dict(step.get("bound", {}))
         self.version: str = step["version"]
 
+    @classmethod
+    def join(cls, batches: Iterable[Batch]) -> Self:
+        """Returns one batch with the groups of all, and copies nothing. It has no `metrics`: `Job.record_step` returns them.
+
+        batches: At least one batch, such as the results of `Job.play` across updates.
+        """
+        parts = list(batches)
+        if not all(isinstance(part, Batch) for part in parts):
+            raise TypeError("join takes a list of batches. `pack`, `gae` and `record_step` also take a list of groups")
+        if not parts:
+            raise ValueError("there is no batch to join")
+        newest = max(parts, key=lambda part: part._updates)
+        joined = cls.__new__(cls)
+        joined._schema = newest._schema
+        joined._sent = [sent for part in parts for sent in part._sent]
+        joined._groups = [group for part in parts for group in part]
+        joined._updates = newest._updates
+        joined.metrics = {}
+        joined.bound = {}
+        joined.version = newest.version
+        return joined
+
     def __setstate__(self, state: dict[str, Any]) -> None:
-        if "_table" not in state:  # a pickle of release 0.6.0 or earlier
-            earlier = {"_files": {}, "_tasks": {}, "_keeps_references": False, "bound": {}}
-            state = {**earlier, "_table": state["table"], **state}
-        vars(self).update(state)
+        vars(self).update(state if "_sent" in state else _of_earlier_release(state))
 
     @functools.cached_property
     def table(self) -> pa.Table:
         """All training sequences as an Arrow table, with one chunk for each group."""
-        if self._keeps_references or not self._tasks:
-            return self._table
-        return pa.Table.from_batches(map(self._record, range(len(self))), self._table.schema)
-
-    def _record(self, at: int) -> pa.RecordBatch:
-        """Returns a group in which each row has the whole task."""
-        record = self._records[at]
-        if at not in self._tasks:
-            return record
-        tasks = Tasks(self._resolver(at))
-        infos = pa.array(tasks.repeated(text, self._tasks[at]) for text in record["info"].to_pylist())
-        columns = [infos if name == "info" else record[name] for name in record.schema.names]
-        return pa.RecordBatch.from_arrays(columns, schema=record.schema)
-
-    def _resolver(self, at: int) -> Resolver:
-        text = self._tasks.get(at, b"")  # rows keep the function, so it must not keep the batch
-
-        def resolve(_: Json) -> Json:
-            return dict(json.loads(text))
-
-        return resolve
+        for sent in self._sent:
+            sent.check_size()
+        return pa.Table.from_batches([sent.chunk() for sent in self._sent], self._schema)
 
     def _find_pictures(self, file_of: Callable[[str], File]) -> None:
         """Gives each picture its file now, so that a pickle also has the pictures of groups that nobody has read."""
-        if "pictures" in self._table.column_names:
-            hashes = {
-                name for chunk in self._table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()
-            }
-            self._files = {name: file_of(name) for name in hashes}
+        shared = functools.cache(file_of)
+        for sent in self._sent:
+            sent.files.update({name: shared(name) for name in picture_hashes(sent.record)})
 
     def __repr__(self) -> str:
-        parts = [counted(len(self), "group"), counted(self._table.num_rows, "training sequence")]
+        parts = [counted(len(self), "group"), counted(sum(map(len, self._sent)), "training sequence")]
         if "reward/mean" in self.metrics:
             parts.append(f"mean reward {self.metrics['reward/mean']:.3f}")
         return f"<Batch of version {self.version}: {', '.join(parts)}>"
 
     def __len__(self) -> int:
-        return len(self._records)
+        return len(self._groups)
 
     @overload
-    def __getitem__(self, index: int) -> list[Row]: ...
+    def __getitem__(self, index: int) -> Group: ...
     @overload
-    def __getitem__(self, index: slice) -> list[list[Row]]: ...
-    def __getitem__(self, index: int | slice) -> list[Row] | list[list[Row]]:
-        at = range(len(self))[index]
-        if isinstance(at, range):
-            return [self[i] for i in at]
-        if at not in self._groups:
-            tasks = Tasks(self._resolver(at))
-            rows = list(_rows_of(self._records[at], tasks))
-            if at in self._tasks and not self._keeps_references:
-                for row in rows:
-                    row["info"] = tasks.repeated(row["info"], self._tasks[at])
-            self._groups[at] = [with_files(row, self._files.__getitem__) for row in rows] if self._files else rows
-        return self._groups[at]
-
-    def _viewed(self) -> list[list[Row]]:
-        """Returns the groups as `viewed_rows` gives them."""
-        groups = (viewed_rows(record, Tasks(self._resolver(at))) for at, record in enumerate(self._records))
-        return [[with_files(row, self._files.__getitem__) for row in rows] for rows in groups]
+    def __getitem__(self, index: slice) -> list[Group]: ...
+    def __getitem__(self, index: int | slice) -> Group | list[Group]:
+        return self._groups[index]
 
     def rows(self) -> list[Row]:
         """Returns the training sequences of all groups."""
         return [row for group in self for row in group]
 
+    def views(self) -> list[Row]:
+        """Returns the training sequences of all groups without copying their tokens, as `Group.views` does."""
+        return viewed(self)
+
     def episodes(self) -> Iterator[Episode]:
         """Yields the `Episode` of each rollout, as `Run.episodes` does."""
-        return (one for at, record in enumerate(self._records) for one in episodes_of([record], self._resolver(at)))
+        return (one for sent in self._sent for one in episodes_of([sent.record], sent.resolver()))
 
     def arrays(self, column: str) -> list[Any]:
         """Returns one read-only NumPy array for each training sequence, or None where a sequence has no value.
 
-        column: A column such as `token_ids`, or a named array such as `routed_experts`. For `sampling_mask`, each entry is a `Sets`.
+        column: A column of lists such as `token_ids` or `span_version`, or a named array such as `routed_experts`. For `sampling_mask`, each entry is a `Sets`.
         """
-        if column in self._table.column_names:
-            return [cell.values.to_numpy() if cell.is_valid else None for cell in self._table[column]]
-        found = [_array(cell.values, column) for cell in self._table["arrays"]]
-        if all(array is None for array in found) and any(len(cell) for cell in self._table["token_ids"]):
+        table = pa.Table.from_batches([sent.record for sent in self._sent], self._schema)
+        if column in table.column_names:
+            return _cells(table, column)
+        found = [_array(cell.values, column) for cell in table["arrays"]]
+        if all(array is None for array in found) and any(len(cell) for cell in table["token_ids"]):
             raise KeyError(
                 f"{column} is no column, and no training sequence of the batch has such an array: see the keys arrays and teacher.top_k of the job"
             )
         return found
 
 
+def _cells(table: pa.Table, name: str) -> list[Any]:
+    column = table[name]
+    if not pa.types.is_list(column.type) or pa.types.is_struct(column.type.value_type):
+        raise ValueError(f"the column {name} has no lists of numbers or texts: read it from batch.views() or batch.table")
+    if not pa.types.is_string(column.type.value_type):
+        return [cell.values.to_numpy() if cell.is_valid else None for cell in column]
+    texts = [np.array(cell, np.str_) for cell in column.to_pylist()]
+    for array in texts:
+        array.flags.writeable = False
+    return texts
+
+
 def _array(entries: pa.StructArray, name: str) -> Any:
     return next((_decoded(entry) for entry in array_entries(entries) if entry["name"] == name), None)
+
+
+def _of_earlier_release(state: dict[str, Any]) -> dict[str, Any]:
+    """Returns the attributes for a pickle of a release before 0.9.0. Those up to 0.6.0 lack some of its keys."""
+    tasks, read = state.get("_tasks", {}), state["_groups"]
+    sent = [
+        SentGroup(record, tasks.get(at, b""), state.get("_keeps_references", False), state.get("_files", {}))
+        for at, record in enumerate(state["_records"])
+    ]
+    return {
+        "_schema": state["_table" if "_table" in state else "table"].schema,
+        "_sent": sent,
+        "_groups": [Group(read[at]) if at in read else Group._unread(one, "") for at, one in enumerate(sent)],
+        "metrics": state["metrics"],
+        "bound": state.get("bound", {}),
+        "version": state["version"],
+    }

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from ._protocol._large import stored_info
 from ._rows._agents import refuse_agent_scores
+from ._rows._group import viewed
 from .credit import _optimised_reward
 from .row import Row
 
@@ -43,7 +44,7 @@ def _usable(rollout: Sequence[Row]) -> bool:
 
 def complete(group: Sequence[Row], size: int) -> bool:
     """Says whether `group` has `size` rollouts, and none of them failed or was left out."""
-    found = _rollouts(group)
+    found = _rollouts(viewed(group))
     return len(found) == size and all(map(_usable, found))
 
 

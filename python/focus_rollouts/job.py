@@ -20,12 +20,14 @@ from typing import TYPE_CHECKING, Any, Self, Unpack
 
 import pyarrow as pa
 
+from . import _steps
 from ._protocol import _warnings, _wire
 from ._protocol._wire import JobError
 from ._rows._pictures import File, fetch_picture
 from ._running import _across, _caches, _caller, _interrupts, _program, _version
 from ._settings import _folders, _guesses, _tasks
 from ._settings._keys import JobKeys, Keys
+from ._steps import Reported
 from .batch import Batch
 from .evaluation import Evaluation
 from .outside import Rollout
@@ -259,19 +261,11 @@ class Job:
         rows: Dicts with the same columns as a file of tasks, or any other rows that `tasks=` takes. An image can also be a PIL image or bytes.
         source: In a mixture, the name of the source whose environment and reward the rows get.
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
-        across_updates: Lets pauses and updates happen while the groups are generated. Their replies go on with the new weights.
+        across_updates: Lets pauses and updates happen while the groups are generated. Their replies go on with the new weights. Such a call is no step of the run: report its groups with `record_step`.
         """
-        return self._play(_across.PLAY if across_updates else "POST /v1/play", rows, source, timeout)
-
-    def _play(self, route: str, rows: Rows, source: str, timeout: float | None) -> Batch:
         with self._rows(rows) as given:
             body: _messages.PlayRequest = {**given, "source": source}
-            return self._batch(route, body, timeout)
-
-    def _play_group(self, row: object, source: str) -> tuple[Batch, str]:
-        """Plays one row across updates, and records no step. The text has the group's figures, for `_record_step`."""
-        batch = self._play(_across.PLAY_GROUP, [row], source, None)
-        return batch, batch._figures
+            return self._batch(_across.PLAY if across_updates else "POST /v1/play", body, timeout)
 
     def _check_rows(self, rows: Rows, source: str) -> None:
         """Checks rows, and plays none. The first rows of a source decide whether it has tools."""
@@ -279,9 +273,32 @@ class Job:
             body: _messages.PlayRequest = {**given, "source": source}
             self._json("POST /v1/play/check", body)
 
-    def _record_step(self, step: _messages.StepRequest) -> dict[str, float]:
-        """Records the figures of an asynchronous trainer's groups as one step, and returns its metrics."""
-        return dict(self._json("POST /v1/steps", step)["metrics"])
+    def record_step(
+        self,
+        trained: Reported,
+        *,
+        stale: Reported = (),
+        filtered: Reported = (),
+        failed: Reported = (),
+        version: int | None = None,
+    ) -> dict[str, float]:
+        """Records one step of your asynchronous loop for `/metrics` and the viewer, and returns its metrics.
+
+        Call it before you update the weights. It takes what `play` has returned across updates: batches, groups or their `figures`.
+
+        trained: The groups of the step.
+        stale: The groups that you have dropped since the last step because they were too old.
+        filtered: Those that you have dropped for their equal rewards.
+        failed: Those that had nothing to train on.
+        version: The number of the present weights, if versions are numbers. Staleness is then a difference of versions, which also holds for groups of an earlier job. By default, it counts this job's updates.
+        """
+        body: _messages.StepRequest = {
+            "trained": _steps.figures_of("trained", trained) + _steps.figures_of_failed(failed),
+            "dropped": _steps.figures_of("stale", stale),
+            "filtered": _steps.figures_of("filtered", filtered),
+            "version": None if version is None else operator.index(version),
+        }
+        return dict(self._json("POST /v1/steps", body)["metrics"])
 
     @_interrupts.explained(_interrupts.after_job)
     def evaluate(
@@ -443,7 +460,7 @@ class Job:
         return dict(json.loads(self._request(route, body, None).to_pybytes()))
 
     def _played(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
-        is_across = route in _across.ROUTES
+        is_across = route == _across.PLAY
         # A call across updates waits for the end of the pause, which only the pause's own thread would never reach.
         if self._pausing_thread == threading.get_ident() or _pausing.get() is self and not is_across:
             raise JobError("nothing is generated inside `paused`: ask after it")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -10,9 +9,19 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ._rows import _gae, _sampling
+from ._rows._group import Sequences, viewed
 from ._rows._pictures import moved
+from ._rows._versions import versions_at
 from .named import Sets, _joined, arrays
 from .row import Row, old_logprobs, trainable
+
+
+class _Turns(NamedTuple):
+    """What a pack keeps of the turns of one sequence."""
+
+    span_start: list[int]
+    span_version: list[str]
+    earned: _gae.Earned | None
 
 
 @dataclass(frozen=True, eq=False)
@@ -29,7 +38,7 @@ class Pack:
     old_logprobs: M logprobs, as `old_logprobs` gives them for a sequence.
     advantages: M advantages.
     weights: M weights. If the job has a `proposal`, they include the importance ratio.
-    rows: M indices, each of the term's sequence in the argument of `pack`.
+    rows: M indices, each of the term's sequence in the argument of `pack`. The sequences of several groups count in one flat list.
     arrays: The named arrays, with M entries each, or N for `routed_experts`. A sequence without the array has NaN, -1 or empty sets.
     pictures: The images among `ids`, in order, in the same form as in a `Row`. Each `start` is an index into `ids`.
     """
@@ -49,26 +58,48 @@ class Pack:
     # The `return` of each sequence in the order of the terms, and why a critic cannot train on them, if it cannot.
     _returns: tuple[float, ...] = field(default=(), repr=False, kw_only=True)
     _critic_problem: str = field(default="`pack` has not made this pack", repr=False, kw_only=True)
+    _turns: tuple[_Turns, ...] = field(default=(), repr=False, kw_only=True)
 
-    def gae(self, values: ArrayLike, lam: float = 1, critic_lam: float = 1) -> _gae.Targets:
+    def gae(
+        self, values: ArrayLike, lam: float = 1, critic_lam: float = 1, *, rewards: _gae.Rewards = "end"
+    ) -> _gae.Targets:
         """Returns M advantages and M returns, by the rules of the function `gae`. Use them in place of `advantages`.
 
         values: M numbers: the critic's output at each of the `predictors`.
         lam: The λ of the advantages.
         critic_lam: The λ of the returns.
+        rewards: "end" or "turns".
         """
+        _gae.check_rewards(rewards)
         if self._critic_problem:
             raise ValueError(self._critic_problem)
         all_values = _gae.as_floats(values)
         if all_values.shape != self.rows.shape:
             raise ValueError(f"the values have the shape {all_values.shape}: pass {len(self.rows)}, one for each term")
-        # A pack has all terms of a sequence, side by side and in the order of its tokens.
-        of_sequences = np.split(all_values, np.flatnonzero(np.diff(self.rows)) + 1)
+        earned: list[Any] = [0.0] * len(self._returns)
+        if rewards == "turns":
+            earned = [_gae.earned_at(turns.earned, positions) for turns, positions in self._turns_of_terms()]
         found = [
-            _gae.of_sequence(np.ones(len(own)), target, own, lam, critic_lam)
-            for own, target in zip(of_sequences, self._returns, strict=True)
+            _gae.of_sequence(np.ones(len(own)), target - before, own, lam, critic_lam)
+            for own, target, before in zip(self._by_sequence(all_values), self._returns, earned, strict=True)
         ]
         return _gae.Targets(*map(np.concatenate, zip(*found)))
+
+    def versions(self) -> NDArray[np.int64]:
+        """Returns M numbers: the version of the weights that sampled each term, as `token_versions` gives it."""
+        return np.concatenate(
+            [versions_at(turns.span_start, turns.span_version, at) for turns, at in self._turns_of_terms()]
+        )
+
+    def _by_sequence(self, of_terms: NDArray[Any]) -> list[NDArray[Any]]:
+        # A pack has all terms of a sequence, side by side and in the order of its tokens.
+        return np.split(of_terms, np.flatnonzero(np.diff(self.rows)) + 1)
+
+    def _turns_of_terms(self) -> list[tuple[_Turns, NDArray[np.int64]]]:
+        """Returns the turns of each sequence, with the positions of its terms."""
+        if not self._turns:
+            raise ValueError("this pack does not know its turns: make it with `pack` of this release")
+        return list(zip(self._turns, self._by_sequence(self.positions[self.predictors] + 1), strict=True))
 
     def _parameters(self) -> _sampling.Parameters:
         """Returns the sampling parameters of each term. A pack that `pack` has not made has the plain ones."""
@@ -124,21 +155,17 @@ class _Path(NamedTuple):
     keys: NDArray[np.int64]  # the ids, with a negative number for each different picture in place of its first id
 
 
-def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
+def pack(group: Sequences, max_tokens: int | None = None) -> list[Pack]:
     """Joins the trainable sequences into packs, so that a trainer computes each shared token once. Without trainable sequences, the list is empty.
 
     Sequences share the ids of an image only if it is the same image. They then share all its ids.
 
-    group: The training sequences of one group, or of several groups in one flat list.
+    group: A group, a batch, or a list of groups or of training sequences. Packs take up to 76 bytes for a token, so pack a large batch group by group.
     max_tokens: The most input tokens of a pack. A longer sequence is never truncated, but gets a pack without branches. None gives one pack.
     """
     if max_tokens is not None and max_tokens < 1:
         raise ValueError(f"max_tokens is {max_tokens}: it must be at least 1, or None for no limit")
-    rows = list(group)
-    if rows and isinstance(rows[0], list):
-        raise TypeError(
-            "pack takes training sequences, not groups: pass one group, or [row for group in batch for row in group]"
-        )
+    rows = viewed(group)
     known: dict[tuple[str, bytes], int] = {}
     paths = [_path(number, row, known) for number, row in enumerate(rows) if trainable(row)]
     parts: list[list[tuple[_Path, int]]] = []
@@ -211,7 +238,7 @@ def _tree(part: list[tuple[_Path, int]]) -> Pack:
             )
         )
     predictors, targets, old, advantages, weights, rows = map(np.concatenate, zip(*terms))
-    sampling = np.concatenate([_sampling.of_tokens(path.row)[path.trained] for path, _ in part])
+    sampling, turns = zip(*(_of_turns(path) for path, _ in part))
     return Pack(
         ids,
         positions,
@@ -224,10 +251,18 @@ def _tree(part: list[tuple[_Path, int]]) -> Pack:
         rows,
         _arrays(part),
         pictures,
-        _sampled_with=sampling,
+        _sampled_with=np.concatenate(sampling),
         _returns=tuple(path.row.get("return") or 0.0 for path, _ in part),
         _critic_problem=next(filter(None, (_gae.problem_of(path.row) for path, _ in part)), ""),
+        _turns=turns,
     )
+
+
+def _of_turns(path: _Path) -> tuple[_sampling.Parameters, _Turns]:
+    """Returns the sampling parameters of a path's terms, and its turns."""
+    row, details = path.row, _sampling.details_of(path.row)
+    turns = _Turns(row.get("span_start", [0]), row.get("span_version", [""]), _gae.earned_of(details))
+    return _sampling.of_tokens(row, details)[path.trained], turns
 
 
 def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:

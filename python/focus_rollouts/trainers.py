@@ -5,6 +5,8 @@ rollouts that share tokens, so these functions refuse the sequences of a tree. M
 of a group: give them `filled(group, size)`. `prime_rl` and `tinker` take the sequences that are `trainable`.
 
 The functions for verl, SkyRL and slime pass on the images of a sequence. The others refuse a sequence with images.
+
+`trl` and `skyrl` also take a batch or its groups, and all take the `views()` of these. They make lists only of what the trainer gets.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from ._models import _pixels
 from ._protocol._large import stored_info
 from ._protocol._warnings import warn
 from ._rows import _gae, _pictures, _replay, _teacher
+from ._rows._group import Sequences, listed, viewed
 from ._rows._pictures import refuse_pictures
 from .credit import _comparable_reward, _refuse_unless_named, _checked_reward, _lone_survivor
 from .groups import filled, _rollouts, _usable
@@ -42,18 +45,19 @@ def verl_session(group: Sequence[Row], session_id: int, version: int) -> list[di
     session_id: The position of the rollout in the group, from 0.
     version: The training step after which the weights were saved.
     """
-    found = _rollouts(group)
+    found = _rollouts(viewed(group))
     if session_id >= len(found) or not _usable(found[session_id]):
         return []
     return [_verl(row, version) for row in found[session_id]]
 
 
-def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
+def trl(rows: Sequences) -> dict[str, list[Any]]:
     """Returns the columns that the `rollout_func` of TRL's `GRPOTrainer` returns, with one entry for each rollout.
 
     The training sequences must have the order of the prompts that TRL passes. Reward functions get the column `reward`. A failed
     rollout is masked and has the reward None, which TRL leaves out of the baseline.
     """
+    rows = viewed(rows)
     for row in rows:
         refuse_pictures(row, "the `rollout_func` of TRL", "use the plug-in, `FocusTrainer`")
     rows = _with_fillers(rows)
@@ -63,14 +67,14 @@ def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
     return {"prompt_ids": prompts, "completion_ids": responses, "logprobs": logprobs, "env_mask": masks, "reward": rewards}
 
 
-def skyrl(rows: Sequence[Row], processor: Any = None) -> dict[str, Any]:
+def skyrl(rows: Sequences, processor: Any = None) -> dict[str, Any]:
     """Returns SkyRL's `GeneratorOutput`. If a rollout has several training sequences or is left out, set `step_wise_trajectories`.
 
     processor: The model's `AutoProcessor`. Sequences with images need it.
     """
     from skyrl.train.generators.base import TrajectoryID
 
-    rows = _with_fillers(rows)
+    rows = _with_fillers(viewed(rows))
     prompts, responses, masks, logprobs = _columns(rows)
     number = {rollout: i for i, rollout in enumerate(dict.fromkeys(row["rollout_id"] for row in rows))}
     return {
@@ -89,7 +93,7 @@ def slime(row: Row, processor: Any = None) -> dict[str, Any]:
     _, response, mask, logprobs = _split(row)
     teacher = _teacher.for_slime(named, len(response)) if (named := _teacher.taught(row)) else {}
     return {
-        "tokens": row["token_ids"], "response_length": len(response), "loss_mask": mask, "rollout_log_probs": logprobs,
+        "tokens": listed(row["token_ids"]), "response_length": len(response), "loss_mask": mask, "rollout_log_probs": logprobs,
         "reward": _comparable_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
         "metadata": {"focus_advantage": _advantage(row)},
@@ -148,7 +152,7 @@ def prime_rl(row: Row, env_name: str, seq_len: int | None = None) -> dict[str, A
     if seq_len is not None and len(row["token_ids"]) > seq_len:
         raise ValueError(f"rollout {row['rollout_id']} has a training sequence of {len(row['token_ids'])} tokens, which prime-rl would cut at {seq_len}: raise its seq_len")
     return {
-        "token_ids": row["token_ids"], "mask": [m == 1 for m in row["loss_mask"]], "logprobs": old_logprobs(row),
+        "token_ids": listed(row["token_ids"]), "mask": [m == 1 for m in row["loss_mask"]], "logprobs": listed(old_logprobs(row)),
         "temperatures": [_temperature(row)] * len(row["token_ids"]), "env_name": env_name, "advantages": weighted(row),
     }
 
@@ -163,9 +167,9 @@ def nemo_rl(row: Row, idx: int) -> dict[str, Any]:
 
     log = []
     for start, end in itertools.pairwise([*row["span_start"], len(row["token_ids"])]):
-        log.append({"role": "user", "content": "", "token_ids": tensor(row["token_ids"][start:end]), "token_loss_mask": tensor(row["loss_mask"][start:end])})
+        log.append({"role": "user", "content": "", "token_ids": tensor(listed(row["token_ids"][start:end])), "token_loss_mask": tensor(listed(row["loss_mask"][start:end]))})
         if row["sampled_mask"][start]:
-            log[-1] |= {"role": "assistant", "generation_logprobs": tensor(row["logprobs"][start:end])}
+            log[-1] |= {"role": "assistant", "generation_logprobs": tensor(listed(row["logprobs"][start:end]))}
     return {
         "message_log": log, "length": row["prompt_len"], "extra_env_info": None, "loss_multiplier": float(any(row["loss_mask"])), "idx": idx,
         "task_name": row["task_id"], "total_reward": _checked_reward(_only(row)), "truncated": _cut(row),
@@ -184,8 +188,8 @@ def areal(row: Row, versions: Mapping[str, int]) -> dict[str, Any]:
     spans = zip(row["span_start"], ends, row["span_version"])
     version = [versions[v] if v else -1 for start, end, v in spans for _ in range(start, end)]
     return {
-        "input_ids": tensor([row["token_ids"]]), "attention_mask": tensor([[True] * len(version)]), "logprobs": tensor([row["logprobs"]]),
-        "loss_mask": tensor([row["loss_mask"]]), "versions": tensor([version]), "rewards": tensor([_checked_reward(_only(row))]),
+        "input_ids": tensor([listed(row["token_ids"])]), "attention_mask": tensor([[True] * len(version)]), "logprobs": tensor([listed(row["logprobs"])]),
+        "loss_mask": tensor([listed(row["loss_mask"])]), "versions": tensor([version]), "rewards": tensor([_checked_reward(_only(row))]),
     }
 
 
@@ -200,8 +204,8 @@ def _tinker(row: Row, factor: int) -> tinker_api.Datum:
 
     # Each token predicts the next one. Tokens without loss have advantage 0.
     advantages = [factor * one for one in weighted(row)[1:]]
-    targets = {"target_tokens": row["token_ids"][1:], "logprobs": old_logprobs(row)[1:], "advantages": advantages}
-    return Datum(model_input=ModelInput.from_ints(row["token_ids"][:-1]), loss_fn_inputs=targets)
+    targets = {"target_tokens": listed(row["token_ids"][1:]), "logprobs": listed(old_logprobs(row)[1:]), "advantages": advantages}
+    return Datum(model_input=ModelInput.from_ints(listed(row["token_ids"][:-1])), loss_fn_inputs=targets)
 
 
 def _verl(row: Row, version: int) -> dict[str, Any]:
@@ -242,10 +246,10 @@ def _checked_replay(row: Row) -> tuple[Any, Any]:
 def _split(row: Row) -> tuple[list[int], list[int], list[int], list[float]]:
     """Returns the ids of the prompt, and the ids, the loss mask and the logprobs of what follows it."""
     n = row["prompt_len"]
-    mask = row["loss_mask"][n:]
+    mask = listed(row["loss_mask"][n:])
     if _lone_survivor(row):  # verl and SkyRL would take its reward as its advantage
         mask = [0] * len(mask)
-    return row["token_ids"][:n], row["token_ids"][n:], mask, row["logprobs"][n:]
+    return listed(row["token_ids"][:n]), listed(row["token_ids"][n:]), mask, listed(row["logprobs"][n:])
 
 
 def _columns(rows: Sequence[Row]) -> list[list[Any]]:

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import pathlib
+import pickle
 import resource
 import subprocess
 import sys
@@ -14,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import waiting
-from focus_rollouts import AsyncJob, Batch, Job, JobError
+from focus_rollouts import AsyncJob, Batch, Job, JobError, pack, token_versions
 from focus_rollouts._running import _across, _caller
 
 CALLS = 40  # more than any default pool has threads
@@ -68,7 +69,7 @@ class AcrossUpdatesTest(unittest.TestCase):
             batches = [call.result() for call in calls]
         self.assertEqual([(versions(b), b.metrics["reward/mean"]) for b in batches], [({"1"}, 0.5)] * CALLS)
         self.assertEqual(threads, {"MainThread", "focus objects"})
-        self.assertEqual(len(self.steps()), 1 + CALLS)
+        self.assertEqual(len(self.steps()), 1)
 
     def test_the_exit_of_an_object_reaches_the_call(self) -> None:
         job = self.job(reward=one_half)
@@ -116,10 +117,12 @@ class AcrossUpdatesTest(unittest.TestCase):
 
     def test_a_later_process_records_the_step_of_one_call(self) -> None:
         rows = [row(n) for n in range(5)]
-        whole = self.job("whole", version=3).play(rows, across_updates=True)
+        at_once = self.job("whole", version=3)
+        whole = at_once.play(rows, across_updates=True)
+        at_once.record_step(whole)
         first = self.job("first", version=3)
         with ThreadPoolExecutor(len(rows)) as pool:
-            batches, figures = zip(*pool.map(lambda one: first._play_group(one, ""), rows))
+            batches = list(pool.map(lambda one: first.play([one], across_updates=True), rows))
         first.close()
         self.assertEqual(self.steps("first"), [])
         self.assertEqual(
@@ -129,10 +132,43 @@ class AcrossUpdatesTest(unittest.TestCase):
 
         later = self.job(version=3)
         with later.paused():
-            metrics = later._record_step({"trained": figures, "dropped": [], "version": 3})
+            metrics = later.record_step([group.figures for group in Batch.join(batches)], version=3)
         self.assertEqual(untimed(metrics), untimed(whole.metrics) | {"dropped/stale_share": 0})
         (step,) = self.steps()
         self.assertEqual((step["metrics"], step["taken"]), (metrics, self.steps("whole")[0]["taken"]))
+
+    def test_the_steps_of_an_own_loop_are_those_that_it_reports(self) -> None:
+        job = self.job(version="step-0")
+        played = []
+        for step in 10, 20, 30:
+            played.append(job.play([row(step), row(step + 1)], across_updates=True))
+            with job.paused(version=f"step-{step}"):
+                pass
+        batch = pickle.loads(pickle.dumps(Batch.join(reversed(played[1:]))))
+        self.assertEqual((len(batch), batch.version, batch.table.num_rows), (4, "step-20", 8))
+        for view, names, version in zip(batch.views(), batch.arrays("span_version"), [20] * 4 + [10] * 4, strict=True):
+            self.assertEqual(names.tolist(), ["", f"step-{version}"])
+            self.assertEqual(token_versions(view).tolist(), [version if one else -1 for one in view["sampled_mask"]])
+        [packed] = pack(batch)
+        self.assertEqual(packed.versions().tolist(), [20 if number < 4 else 10 for number in packed.rows])
+
+        metrics = job.record_step(batch[:3], stale=[played[0]], filtered=batch[3])
+        want = {"groups": 3, "staleness/mean": 4 / 3, "staleness/max": 2, "dropped/stale": 2, "dropped/zero_spread": 1}
+        self.assertEqual({name: metrics[name] for name in want}, want)
+        self.assertEqual([(step["version"], step["metrics"]) for step in self.steps()], [("step-30", metrics)])
+        self.assertEqual(job.record_step(batch[0], failed=batch[1])["dropped/failed"], 1)
+
+        for why, call in {
+            "counts as a step already": lambda: job.record_step(job.play([row(0)])),
+            "whole groups or their figures, and no dict": lambda: job.record_step(batch.rows()),
+            "whose name is no number": lambda: job.record_step(batch, version=30),
+            "takes a list of batches": lambda: Batch.join(batch),
+            "no batch to join": lambda: Batch.join([]),
+            "has no lists": lambda: batch.arrays("reward"),
+            "names no step": lambda: token_versions(batch[0][0] | {"span_version": ["", "best"]}),
+        }.items():
+            with self.subTest(why), self.assertRaisesRegex((ValueError, TypeError, JobError), why):
+                call()
 
     def test_an_estimator_with_a_state_is_refused(self) -> None:
         def advantages(rollouts: list[Any], state: dict[str, float]) -> list[float]:

@@ -95,7 +95,7 @@ class GaeTest(unittest.TestCase):
         }.items():
             with self.subTest(why), self.assertRaisesRegex(ValueError, why):
                 gae(*arguments)
-        for wrong in [[row]], row, pack([row]):
+        for wrong in row, pack([row]):
             with self.assertRaisesRegex(TypeError, "takes a list of training sequences"):
                 gae(wrong, [[0] * size])
 

@@ -100,7 +100,7 @@ class LargeColumnsTest(unittest.TestCase):
                 self.assertEqual(sorted(batch.table["info"].to_pylist()), stored)
                 shutil.rmtree(self.dir / mode)
                 self.assert_whole(pickle.loads(pickle.dumps(batch)).rows())
-                self.assert_whole([row for group in batch._viewed() for row in group])
+                self.assert_whole(batch.views())
                 self.assert_episodes(batch)
                 self.assert_whole(plain.to_pylist())
                 self.assertNotIn("large", json.loads(plain["info"][0].as_py())["task"])

@@ -64,7 +64,7 @@ class Packing(unittest.TestCase):
     def test_mistakes(self):
         with self.assertRaisesRegex(ValueError, "max_tokens is 0"):
             pack([], 0)
-        with self.assertRaisesRegex(TypeError, "training sequences, not groups"):
-            pack([random_rows(1)])
+        with self.assertRaisesRegex(TypeError, "list of training sequences, but got an entry of type str"):
+            pack(random_rows(1)[0])
         with self.assertRaisesRegex(ValueError, "sequence 0 trains its first token"):
             pack([random_rows(1)[0] | {"loss_mask": [1], "valid": 1}])

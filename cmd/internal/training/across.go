@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
+	"focus/cmd/internal/job/rundir"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -15,13 +17,29 @@ var errRolledBack = errors.New("a state was loaded while the groups were generat
 // PlayAcrossUpdates is like [Session.Play], but pauses and updates do not wait for it. Its replies go on with the
 // new weights, and the trainer decides what is too stale. During a pause or an update, it waits for their end.
 // It fails if a move of the weights fails, or if a state is loaded, before its groups have finished.
+//
+// It records no step. The batch has the figures of each group, which the trainer passes to [Session.RecordStep] when it
+// trains or drops that group.
 func (s *Session) PlayAcrossUpdates(ctx context.Context, source string, rows []json.RawMessage, number uint) (*Batch, error) {
 	began := time.Now()
 	groups, err := s.groupsAcrossUpdates(ctx, source, rows, number)
 	if err != nil {
 		return nil, err
 	}
-	return s.deliver(groups, began)
+	b := s.newBatch(groups)
+	b.figures, err = figuresText(groups)
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.batchMetrics(groups, s.schedule.updates, dropCounts{})
+	m.seconds(accountOf(groups))
+	last := slices.MaxFunc(groups, func(a, b *group) int { return a.result.scored.Compare(b.result.scored) })
+	m[rundir.HandOver] = time.Since(last.result.scored).Seconds()
+	m["wait_s"] = time.Since(began).Seconds()
+	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: m, Taken: treesOf(groups)}
+	return b, nil
 }
 
 // CheckRows refuses rows as [Session.Play] would, and plays none. The first rows of a source decide whether it has

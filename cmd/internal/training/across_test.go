@@ -70,7 +70,7 @@ func TestGroupsGoOnAcrossAPause(t *testing.T) {
 		require.Zero(t, fresh.Metrics["staleness/max"])
 		recorded, err := rundir.ReadTraining(dir, rundir.Training{})
 		require.NoError(t, err)
-		require.Len(t, recorded.Steps, 2)
+		require.Empty(t, recorded.Steps, "only the trainer knows its steps")
 		require.Empty(t, s.calls)
 	})
 }

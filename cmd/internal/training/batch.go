@@ -32,9 +32,13 @@ type Batch struct {
 	metadata  dataset.Metadata
 	// format is the format version that a new run of the job has.
 	format int
-	// figures is the JSON of the group's figures, if the batch comes from [Session.PlayGroup].
+	// figures has a line of JSON for each group, if the batch comes from [Session.PlayAcrossUpdates].
 	figures []byte
 }
+
+// maxTaskBytes limits the large values of a batch's tasks. They travel in the metadata of its schema, and Arrow's writer
+// panics if that reaches 1 GiB.
+const maxTaskBytes = 1000 << 20
 
 // LargeColumnsHeader has the value "once" in a request that asks for [Batch].TasksOnce.
 const LargeColumnsHeader = "Focus-Large-Columns"
@@ -60,8 +64,13 @@ func (b *Batch) Stream() ([][]byte, error) {
 	}
 	keys["focus.format"] = strconv.Itoa(b.format)
 	var records []dataset.Encoded
+	taskBytes := 0
 	for i, g := range b.groups {
 		records = append(records, g.rows)
+		taskBytes += len(g.wholeTask)
+		if taskBytes > maxTaskBytes {
+			return nil, fmt.Errorf("the large columns of the batch's %d tasks take more than %d MiB: ask for at most %d groups at a time, and combine the batches with Batch.join", len(b.groups), maxTaskBytes>>20, max(1, i))
+		}
 		if g.wholeTask != nil {
 			keys["focus.task."+strconv.Itoa(i)] = string(g.wholeTask)
 		}

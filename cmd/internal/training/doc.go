@@ -16,7 +16,7 @@
 //     these places, so a dropped group is replaced by one of its source, and a slow source is waited for. If
 //     a source has no task left, a mixture with weights ends. In one without, the others take its places.
 //  7. The seeds of the trainer's own rows do not depend on the order in which the rows of different sources arrive.
-//  8. Pauses and updates do not wait for [Session.PlayAcrossUpdates] and [Session.PlayGroup], and the trainer
+//  8. Pauses and updates do not wait for [Session.PlayAcrossUpdates], and the trainer
 //     decides which of their groups are too stale. A failed move or a rollback ends them. Their seeds depend only on
 //     the task and on how often it has come.
 //  9. An update waits out an outage of the servers. A server that has restarted gets the weights of the last

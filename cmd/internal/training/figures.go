@@ -1,9 +1,11 @@
 package training
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -23,8 +25,10 @@ type figures struct {
 	Format int            `json:"format"`
 	Source string         `json:"source,omitempty"`
 	Tree   rollout.TreeID `json:"tree,omitempty"`
-	// Version is that of the weights when the group began.
-	Version    int         `json:"version"`
+	// Version is that of the weights when the group began, if their name is a number. Updates counts the weight
+	// updates before that. Figures of releases before 0.9.0 lack it.
+	Version    *int        `json:"version,omitempty"`
+	Updates    *int        `json:"updates,omitempty"`
 	Count      tally.Tally `json:"count"`
 	Lengths    []int       `json:"lengths"`
 	Truncated  int         `json:"truncated,omitempty"`
@@ -35,52 +39,34 @@ type figures struct {
 	Failed bool `json:"failed,omitempty"`
 }
 
-// PlayGroup plays one row as [Session.PlayAcrossUpdates] does, but records no step. The batch has the figures of the
-// group, which the trainer passes to [Session.RecordStep] when it trains or drops the group.
-func (s *Session) PlayGroup(ctx context.Context, source string, rows []json.RawMessage, number uint) (*Batch, error) {
-	if len(rows) != 1 {
-		return nil, fmt.Errorf("rows: there are %d, and must be 1", len(rows))
+// figuresText returns a line with the figures of each group.
+func figuresText(groups []*group) ([]byte, error) {
+	lines := make([][]byte, len(groups))
+	for i, g := range groups {
+		line, err := json.Marshal(figuresOf(g))
+		if err != nil {
+			return nil, err
+		}
+		lines[i] = line
 	}
-	began := time.Now()
-	groups, err := s.groupsAcrossUpdates(ctx, source, rows, number)
-	if err != nil {
-		return nil, err
-	}
-	f, err := figuresOf(groups[0])
-	if err != nil {
-		return nil, err
-	}
-	b := s.newBatch(groups)
-	b.figures, err = json.Marshal(f)
-	if err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version}
-	s.mu.Unlock()
-	b.Metrics = metricsOf(groups, b.Updates, dropCounts{})
-	b.Metrics[rundir.HandOver] = f.HandOver
-	b.Metrics["wait_s"] = time.Since(began).Seconds()
-	return b, nil
+	return bytes.Join(lines, []byte("\n")), nil
 }
 
-func figuresOf(g *group) (figures, error) {
-	version, err := strconv.Atoi(string(g.version))
-	if err != nil {
-		return figures{}, fmt.Errorf("the group began with the version %q, so its staleness is not known: name the weights with the number of the trainer's steps", g.version)
-	}
+func figuresOf(g *group) figures {
 	r := g.result
 	f := figures{
-		Format: figuresFormat, Source: r.source, Tree: r.tree, Version: version, Count: r.count,
+		Format: figuresFormat, Source: r.source, Tree: r.tree, Updates: new(g.admittedAt), Count: r.count,
 		Lengths: r.lengths, Truncated: r.truncated, ZeroSpread: r.zeroSpread, HandOver: time.Since(r.scored).Seconds(),
 	}
+	if version, err := strconv.Atoi(string(g.version)); err == nil {
+		f.Version = &version
+	}
 	f.Count.Sources = nil // it has the same counts again
-	return f, nil
+	return f
 }
 
-// groupsOfFigures returns groups without rows. Each is admitted at its version, because the count of updates begins
-// anew in each run. field names the texts in errors.
-func groupsOfFigures(field string, texts []string) (groups []*group, err error) {
+// groupsOf returns groups without rows. field names the texts in errors.
+func (t Trained) groupsOf(field string, texts []string) (groups []*group, err error) {
 	for i, text := range texts {
 		var f figures
 		err := json.Unmarshal([]byte(text), &f)
@@ -90,11 +76,28 @@ func groupsOfFigures(field string, texts []string) (groups []*group, err error) 
 		if err != nil || f.Format < 1 {
 			return nil, fmt.Errorf("%s: group %d has %.40q, which are no figures: pass the text that came with the group", field, i, text)
 		}
+		began, err := t.beginOf(f)
+		if err != nil {
+			return nil, fmt.Errorf("%s: the staleness of group %d is not known: %w", field, i, err)
+		}
 		r := &result{source: f.Source, tree: f.Tree, count: f.Count, lengths: f.Lengths, truncated: f.Truncated, zeroSpread: f.ZeroSpread, handOver: f.HandOver}
 		r.failedInTrainer = f.Failed
-		groups = append(groups, &group{admittedAt: f.Version, result: r})
+		groups = append(groups, &group{admittedAt: began, result: r})
 	}
 	return groups, nil
+}
+
+// beginOf returns when a group began: in the trainer's steps if t has a version, and else in weight updates.
+func (t Trained) beginOf(f figures) (int, error) {
+	switch {
+	case t.Version != nil && f.Version != nil:
+		return *f.Version, nil
+	case t.Version != nil:
+		return 0, errors.New("it began with weights whose name is no number: name them with the number of the trainer's steps, or pass no version")
+	case f.Updates != nil:
+		return *f.Updates, nil
+	}
+	return 0, errors.New("an earlier release has generated it: pass the number of the trainer's steps as the version")
 }
 
 // Trained is a step of an asynchronous trainer.
@@ -105,22 +108,23 @@ type Trained struct {
 	Dropped []string `json:"dropped"`
 	// Filtered has the figures of the groups that its filter of equal rewards has dropped since the last step.
 	Filtered []string `json:"filtered,omitempty"`
-	// Version is the number of steps that the trainer had finished before this one.
-	Version int `json:"version"`
+	// Version is the number of steps that the trainer had finished before this one. Without it, the step has the
+	// present weights, and staleness counts the job's own updates. That count begins anew in a job without a state.
+	Version *int `json:"version,omitempty"`
 }
 
 // RecordStep appends one step to the files of the run, and returns its metrics. In a mixture they also have
 // SOURCE/NAME for each metric that a call of [Session.Play] with the groups of that source has. It works during a pause.
 func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64, error) {
-	trained, err := groupsOfFigures("trained", t.Trained)
+	trained, err := t.groupsOf("trained", t.Trained)
 	if err != nil {
 		return nil, err
 	}
-	dropped, err := groupsOfFigures("dropped", t.Dropped)
+	dropped, err := t.groupsOf("dropped", t.Dropped)
 	if err != nil {
 		return nil, err
 	}
-	filtered, err := groupsOfFigures("filtered", t.Filtered)
+	filtered, err := t.groupsOf("filtered", t.Filtered)
 	if err != nil {
 		return nil, err
 	}
@@ -130,11 +134,19 @@ func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64
 	var step rundir.Step
 	logged := metrics{}
 	s.change(func() {
-		step = s.trainedStep(trained, withDropped(s.dropped, trained, dropped, filtered), t.Version)
+		version, now := s.weights.Version, s.schedule.updates
+		if t.Version != nil {
+			version, now = rollout.PolicyVersion(strconv.Itoa(*t.Version)), *t.Version
+		}
+		for _, g := range trained {
+			g.admittedAt = min(g.admittedAt, now) // the trainer may have kept the group across a rollback
+		}
+		step = s.trainedStep(trained, withDropped(s.dropped, trained, dropped, filtered), now)
+		step.Version = version
 		logged.addAll("", step.Metrics)
 		for _, source := range sourcesOf(slices.Concat(trained, dropped, filtered)) {
 			drops := withDropped(dropCounts{}, ofSource(trained, source), ofSource(dropped, source), ofSource(filtered, source))
-			logged.addAll(source+"/", s.trainedMetrics(ofSource(trained, source), drops, t.Version))
+			logged.addAll(source+"/", s.trainedMetrics(ofSource(trained, source), drops, now))
 		}
 		s.warnOfCost(trained)
 		s.lengthBias.add(trained, dropped)
@@ -143,23 +155,24 @@ func (s *Session) RecordStep(ctx context.Context, t Trained) (map[string]float64
 	return logged, s.record(step)
 }
 
-// trainedStep returns the line of a step, and begins to count for the next one. The caller holds the lock.
-func (s *Session) trainedStep(trained []*group, drops dropCounts, version int) rundir.Step {
+// trainedStep returns the line of a step without its version, and begins to count for the next one. now is the end of
+// the groups' staleness. The caller holds the lock.
+func (s *Session) trainedStep(trained []*group, drops dropCounts, now int) rundir.Step {
 	s.closeDrops(drops)
 	step := rundir.Step{
-		Life: s.life.Number, Updates: s.schedule.updates, Version: rollout.PolicyVersion(strconv.Itoa(version)),
-		Metrics: s.trainedMetrics(trained, drops, version),
+		Life: s.life.Number, Updates: s.schedule.updates,
+		Metrics: s.trainedMetrics(trained, drops, now),
 		Taken:   treesOf(trained), Dropped: drops.reasons, After: s.restoredTree,
 	}
 	step.Bound = cmp.Or(s.takeTrainerTime().Bound(), s.takeBound(accountOf(trained)))
 	metrics(step.Metrics).bound(step.Bound)
-	s.totals.addStep(trained, version, step.Bound)
+	s.totals.addStep(trained, now, step.Bound)
 	return step
 }
 
 // trainedMetrics returns the metrics of groups that have ended at different times. The caller holds the lock.
-func (s *Session) trainedMetrics(trained []*group, d dropCounts, version int) metrics {
-	m := s.batchMetrics(trained, version, d)
+func (s *Session) trainedMetrics(trained []*group, d dropCounts, now int) metrics {
+	m := s.batchMetrics(trained, now, d)
 	m.seconds(accountOf(trained))
 	handOver := 0.0
 	for _, g := range trained {

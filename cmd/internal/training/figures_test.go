@@ -22,7 +22,7 @@ func versionOf(number int) rollout.PolicyVersion { return rollout.PolicyVersion(
 func figuresOfRows(t *testing.T, s *Session, source string, numbers ...int) (texts []string) {
 	t.Helper()
 	for _, n := range numbers {
-		b, err := s.PlayGroup(t.Context(), source, rowsOf(n), 0)
+		b, err := s.PlayAcrossUpdates(t.Context(), source, rowsOf(n), 0)
 		require.NoError(t, err)
 		texts = append(texts, string(b.figures))
 	}
@@ -72,7 +72,7 @@ func TestARecordedStepHasTheMetricsOfOneCall(t *testing.T) {
 
 		later, _ := startWith(t, config, newModel(), laterDir, twoSources...)
 		require.NoError(t, later.Pause(t.Context()))
-		got, err := later.RecordStep(t.Context(), Trained{Trained: texts, Version: 4})
+		got, err := later.RecordStep(t.Context(), Trained{Trained: texts, Version: new(4)})
 		require.NoError(t, err)
 		for source, b := range want {
 			require.Equal(t, comparableMetrics(b.Metrics, ""), comparableMetrics(got, source+"/"), source)
@@ -91,6 +91,28 @@ func TestARecordedStepHasTheMetricsOfOneCall(t *testing.T) {
 	})
 }
 
+func TestAStepWithoutAVersionCountsTheUpdatesOfTheJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s, _ := startWith(t, Config{Version: "first"}, newModel(), dir)
+		old, err := s.PlayAcrossUpdates(t.Context(), "", rowsOf(1, 2, 3), 0)
+		require.NoError(t, err)
+		require.NoError(t, s.UpdateWeights(t.Context(), "checkpoint", "step-10"))
+		require.NoError(t, s.UpdateWeights(t.Context(), "checkpoint", "step-20"))
+		texts := append(strings.Split(string(old.figures), "\n"), figuresOfRows(t, s, "", 4)...)
+
+		got, err := s.RecordStep(t.Context(), Trained{Trained: texts[1:], Dropped: texts[:1]})
+		require.NoError(t, err)
+		require.Subset(t, got, map[string]float64{"groups": 3, "staleness/mean": 4.0 / 3, "staleness/max": 2, "dropped/stale": 1})
+		require.Equal(t, 1, s.Totals().Steps)
+		require.Equal(t, map[int]int{0: 1, 2: 2}, s.Totals().Staleness)
+		recorded := stepsIn(t, dir)
+		require.Len(t, recorded.Steps, 1)
+		require.EqualValues(t, "step-20", recorded.Steps[0].Version)
+		require.Equal(t, dataset.Use{Step: 3, Dropped: "stale"}, recorded.Uses[old.Taken[0]])
+	})
+}
+
 // The figures of format 1, as checkpoints of trainers have them.
 const (
 	shortGroup = `{"format":1,"tree":"short","version":6,"count":{"rollouts":2,"scored":2,"reward_sum":1,"generated_tokens":40},"lengths":[10,30],"truncated":1,"hand_over":0.5}`
@@ -102,7 +124,7 @@ func TestARecordedStepCountsStalenessAndDrops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		s, _ := startWith(t, Config{Version: "7", StepOffset: new(1)}, newModel(), dir)
-		step := Trained{Trained: []string{shortGroup, olderGroup, shortGroup}, Dropped: []string{longGroup}, Version: 7}
+		step := Trained{Trained: []string{shortGroup, olderGroup, shortGroup}, Dropped: []string{longGroup}, Version: new(7)}
 		got, err := s.RecordStep(t.Context(), step)
 		require.NoError(t, err)
 		require.Subset(t, got, map[string]float64{
@@ -133,7 +155,7 @@ func TestFilteredGroupsCountOnlyAsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		s, _ := startWith(t, Config{Version: "7", StepOffset: new(1)}, newModel(), dir)
-		got, err := s.RecordStep(t.Context(), Trained{Trained: []string{shortGroup}, Filtered: []string{olderGroup}, Version: 7})
+		got, err := s.RecordStep(t.Context(), Trained{Trained: []string{shortGroup}, Filtered: []string{olderGroup}, Version: new(7)})
 		require.NoError(t, err)
 		require.Subset(t, got, map[string]float64{
 			"groups": 1, "reward/mean": 0.5, "reward/mean_with_dropped": 0.75, "dropped/zero_spread": 1, "dropped/stale": 0,
@@ -150,12 +172,14 @@ func TestBadFiguresAreRefused(t *testing.T) {
 		for text, want := range map[string]string{
 			"": "no figures", "{}": "no figures", `{"format":1,"lengths":3}`: "no figures", `{"format":2,"lengths":3}`: "have format 2",
 		} {
-			_, err := s.RecordStep(t.Context(), Trained{Trained: []string{shortGroup}, Dropped: []string{text}})
+			_, err := s.RecordStep(t.Context(), Trained{Trained: []string{shortGroup}, Dropped: []string{text}, Version: new(7)})
 			require.ErrorContains(t, err, want, text)
 		}
 		require.Empty(t, stepsIn(t, dir).Steps)
-		_, err := s.PlayGroup(t.Context(), "", rowsOf(1), 0)
-		require.ErrorContains(t, err, `began with the version "first"`)
+		_, err := s.RecordStep(t.Context(), Trained{Trained: figuresOfRows(t, s, "", 1), Version: new(0)})
+		require.ErrorContains(t, err, "whose name is no number")
+		_, err = s.RecordStep(t.Context(), Trained{Trained: []string{shortGroup}})
+		require.ErrorContains(t, err, "an earlier release")
 	})
 }
 

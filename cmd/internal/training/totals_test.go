@@ -79,7 +79,7 @@ func TestAFailedGroupThatAnUpdateHasReplacedIsNotStale(t *testing.T) {
 func TestAGroupThatTheTrainerCouldNotTrainCountsAsFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := start(t, newModel(), t.TempDir(), 0)
-		step := Trained{Version: 3, Trained: []string{
+		step := Trained{Version: new(3), Trained: []string{
 			`{"format": 1, "source": "a", "version": 2}`,
 			`{"format": 1, "source": "b", "version": 0, "failed": true}`,
 		}}

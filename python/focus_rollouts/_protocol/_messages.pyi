@@ -240,7 +240,7 @@ class StepRequest(TypedDict):
     trained: NotRequired[Sequence[str] | None]
     dropped: NotRequired[Sequence[str] | None]
     filtered: NotRequired[Sequence[str] | None]
-    version: NotRequired[int]
+    version: NotRequired[int | None]
 
 # cmd/internal/engine/tally.Successes, which Go writes.
 class Successes(TypedDict):

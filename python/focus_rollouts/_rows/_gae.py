@@ -6,7 +6,8 @@ its value there would reward notes that only look good. Within a sequence the co
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from collections.abc import Mapping
+from typing import Any, Literal, NamedTuple, get_args
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -15,6 +16,9 @@ from ..row import Row, trainable
 
 # A critic replaces the baseline of these estimators. Any other has a signal of its own, which would vanish.
 _REPLACEABLE = ("critic", "chain.grpo", "chain.drgrpo", "chain.rloo")
+
+Rewards = Literal["end", "turns"]
+"""When a critic counts the rewards: all at the end of the rollout, or each at its turn."""
 
 
 class Targets(NamedTuple):
@@ -28,9 +32,37 @@ class Targets(NamedTuple):
     returns: NDArray[np.float64]
 
 
-def of_sequence(mask: ArrayLike, target: float, values: ArrayLike, lam: float, critic_lam: float) -> Targets:
-    """Returns the targets of one sequence that ends in `target`. Each trained token is one step.
+class Earned(NamedTuple):
+    """The part of `return` that had counted before the turns of a sequence. Each sum holds from its start to the next."""
 
+    starts: list[int]
+    sums: list[float]
+
+
+def earned_of(details: Mapping[str, Any]) -> Earned | None:
+    """Reads the parsed `info` of a sequence. It is None if that does not say what had counted."""
+    sums = details.get("volatile", {}).get("earned")
+    return Earned([turn["at"] for turn in details["turns"][: len(sums)]], sums) if sums else None
+
+
+def earned_at(earned: Earned | None, positions: NDArray[np.int64]) -> NDArray[np.float64]:
+    """Returns what had counted before the turn of each of these sampled tokens."""
+    if earned is None:
+        # The rewards in `info.turns` would not do. They say neither whether they counted, nor in which order the
+        # sequences of a rollout were sampled.
+        raise ValueError(
+            "its `info` does not say what had counted before each turn, as in runs of releases before 0.9.0: "
+            'pass rewards="end", or run the job again with --reuse'
+        )
+    return np.array([0.0, *earned.sums])[np.searchsorted(earned.starts, positions, "right")]
+
+
+def of_sequence(
+    mask: ArrayLike, target: float | NDArray[np.float64], values: ArrayLike, lam: float, critic_lam: float
+) -> Targets:
+    """Returns the targets of one sequence. Each trained token is one step.
+
+    target: what is still to come at each trained token, or one number for all.
     values: for each entry of `mask`, the critic's output before that token is chosen.
     """
     check_lambdas(lam, critic_lam)
@@ -40,7 +72,8 @@ def of_sequence(mask: ArrayLike, target: float, values: ArrayLike, lam: float, c
     own = all_values[trained]
     if not np.isfinite(own).all():
         raise ValueError("the value of a trained token is not a finite number: the critic may have diverged")
-    errors = np.diff(own, append=target)
+    # The reward of a step is the difference between its target and the next one.
+    errors = np.diff(own - target, append=0.0)
     advantages, returns = np.zeros((2, len(trained)))
     advantages[trained] = _discounted_sums(errors, lam)
     returns[trained] = own + _discounted_sums(errors, critic_lam)
@@ -60,14 +93,18 @@ def check_lambdas(lam: float, critic_lam: float) -> None:
             raise ValueError(f"{name} is {value}: it must be from 0 to 1")
 
 
-def _discounted_sums(errors: NDArray[np.float64], lam: float) -> list[float]:
+def check_rewards(rewards: Rewards) -> None:
+    if rewards not in get_args(Rewards):
+        raise ValueError(f'rewards is {rewards!r}: it must be "end" or "turns"')
+
+
+def _discounted_sums(errors: NDArray[np.float64], lam: float) -> NDArray[np.float64]:
     """Returns for each step its own error, plus `lam` times that sum of the next step."""
-    sums: list[float] = []
-    later = 0.0
-    for error in reversed(errors.tolist()):
-        later = error + lam * later
-        sums.append(later)
-    return sums[::-1]
+    sums, reach = errors.copy(), 1
+    while reach < len(sums):  # each sum has the errors of `reach` steps
+        sums[:-reach] += lam**reach * sums[reach:]
+        reach *= 2
+    return sums
 
 
 def problem_of(row: Row) -> str:

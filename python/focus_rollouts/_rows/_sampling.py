@@ -31,9 +31,14 @@ class Span(NamedTuple):
     parameters: tuple[float, float, float]
 
 
-def of_tokens(row: Row) -> Parameters:
-    """Returns an entry for each token."""
-    return expanded(spans(row), len(row["token_ids"]))
+def details_of(row: Row) -> dict[str, Any]:
+    """Returns the parsed `info` of a row. A row that the user has made may lack it."""
+    return stored_info(row) if isinstance(row.get("info"), str) else {}
+
+
+def of_tokens(row: Row, details: Mapping[str, Any] | None = None) -> Parameters:
+    """Returns an entry for each token. details: the result of `details_of`, if the caller has it."""
+    return expanded(spans(row, details), len(row["token_ids"]))
 
 
 def expanded(parts: Sequence[Span], count: int) -> Parameters:
@@ -44,11 +49,11 @@ def expanded(parts: Sequence[Span], count: int) -> Parameters:
     return found
 
 
-def spans(row: Row) -> list[Span]:
+def spans(row: Row, details: Mapping[str, Any] | None = None) -> list[Span]:
     """A sampling mask counts as no truncation, because the trainer applies it too."""
     if row.get("anchor_logprobs"):  # a job has proposals only if its own parameters are the plain ones
         return []
-    details = stored_info(row) if isinstance(row.get("info"), str) else {}  # a row that the user has made may lack it
+    details = details or details_of(row)
     has_masks = any(array["name"] == "sampling_mask" for array in row.get("arrays") or ())
     mode = "tempered" if has_masks else details.get("logprob_mode")
     if row.get("temperature") is not None and mode != "mixed":

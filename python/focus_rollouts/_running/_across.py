@@ -21,15 +21,13 @@ from . import _caller
 from ._polling import readable_among
 
 PLAY = "POST /v1/play/across-updates"
-PLAY_GROUP = "POST /v1/play/group"
-ROUTES = (PLAY, PLAY_GROUP)
 
 _OPEN_FILES = 1 << 16
 
 
 def sleeps(route: str) -> bool:
     """Says whether this thread leaves the objects to others while it waits. Only the main thread can set signals."""
-    return route in ROUTES and threading.current_thread() is not threading.main_thread()
+    return route == PLAY and threading.current_thread() is not threading.main_thread()
 
 
 def wait_of(thread: ObjectThread | None) -> Callable[[socket.socket, float | None], bool] | None:

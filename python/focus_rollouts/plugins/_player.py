@@ -311,5 +311,5 @@ def received(batch: Batch, prefix: str = "focus/") -> tuple[list[list[Row]], dic
     """
     metrics = {prefix + name: value for name, value in ({HAND_OVER: 0.0} | batch.metrics).items()}
     with handing_over(metrics):
-        groups = batch._viewed()
+        groups = [group.views() for group in batch]
     return groups, metrics

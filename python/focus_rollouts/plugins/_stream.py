@@ -15,7 +15,6 @@ The trainer decides which group is too stale.
 from __future__ import annotations
 
 import functools
-import json
 import math
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -137,9 +136,7 @@ class Stream:
         assert self._job
         with self._lock:
             failed, self._failed = self._failed, []
-        metrics = self._job._record_step(
-            {"trained": trained + failed, "dropped": stale, "filtered": filtered, "version": int(version)}
-        )
+        metrics = self._job.record_step(trained, stale=stale, filtered=filtered, failed=failed, version=int(version))
         return {f"focus/{name}": value for name, value in metrics.items()}
 
     def close(self) -> None:
@@ -160,9 +157,9 @@ class Stream:
     ) -> None:
         assert self._job
         try:
-            batch, figures = self._job._play_group(task, source)
-            (rows,) = batch._viewed()
-            group = Group(rows, versions_of(rows) or (self._version, self._version), figures)
+            (played,) = self._job.play([task], source=source, across_updates=True)
+            rows = played.views()
+            group = Group(rows, versions_of(rows) or (self._version, self._version), played.figures)
             self._count(number, group, is_scored=deliver(group))
         except BaseException as error:  # noqa: BLE001 (`check` raises it in the trainer's thread)
             self._error = self._error or error
@@ -180,7 +177,7 @@ class Stream:
             if not self._unscored:
                 self._submitted_before_unscored = self._submitted
             self._unscored += 1
-            self._failed.append(json.dumps(json.loads(group.figures) | {"failed": True}))
+            self._failed.append(group.figures)
             # Groups that fail end first, so those that were open at the first failure must have had their chance.
             oldest_open = next((other for other in self._threads if other != number), math.inf)
             if self._unscored >= MAX_UNSCORED and oldest_open > self._submitted_before_unscored:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any, Self
 
 from .. import trainers
 from .._forms import ServedPolicy
 from .._protocol._large import stored_info
+from .._rows._group import Sequences, viewed
 from .._running import _across
 from ..credit import _refuse_unless_named
 from ..job import Job
@@ -108,15 +109,15 @@ class TinkerPolicy(ServedPolicy):
         self._relay.checkpoint = new
         job.resume(new.name)
 
-    def data(self, rows: Iterable[Row], *, undo_means: bool = False) -> list[tinker.Datum]:
+    def data(self, rows: Sequences, *, undo_means: bool = False) -> list[tinker.Datum]:
         """Returns the data for `forward_backward` with `importance_sampling` or `ppo`, and counts its tokens as trained.
 
         It refuses rows with raw logprobs and a temperature other than 1, as `logprobs-raw`.
 
-        rows: The training sequences. Those without a gradient are left out, because the service bills them too. So the result can be empty.
+        rows: A batch, groups or training sequences. Sequences without a gradient are left out, because the service bills them too. So the result can be empty.
         undo_means: Set it for SkyRL's server. The weights of the rows need Tinker's sum over all tokens. That server divides each sequence by its length and all by their number, which changes the gradient with folds and trees. Pass all rows of one `optim_step` in one call.
         """
-        kept = [row for row in rows if trainable(row) and any(weighted(row))]
+        kept = [row for row in viewed(rows) if trainable(row) and any(weighted(row))]
         if hiding := next(filter(_hides_temperature, kept), None):
             text = "the temperature is not 1 and the service returns raw logprobs, so the rows would be trained as if sampled at 1, which biases the gradient: set sampling.temperature to 1"
             _refuse_unless_named(hiding, "logprobs-raw", text, stacklevel=2)

@@ -244,7 +244,7 @@ class AsyncContract(Training):
 
     def check_an_error(self):
         with (
-            mock.patch("focus_rollouts.job.Job._play_group", side_effect=JobError("the disk is full")),
+            mock.patch("focus_rollouts.job.Job.play", side_effect=JobError("the disk is full")),
             self.assertRaisesRegex(JobError, "the disk is full"),
         ):
             self.train(self.scene_with())

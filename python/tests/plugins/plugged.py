@@ -195,7 +195,7 @@ class PluginTest(unittest.TestCase):
 
         clock = self.enterContext(mock.patch.object(_metrics, "time"))
         clock.perf_counter.return_value = 0
-        self.enterContext(mock.patch.object(Batch, "_viewed", taking_a_second(Batch._viewed)))
+        self.enterContext(mock.patch.object(Batch, "__iter__", taking_a_second(Batch.__iter__)))
         self.enterContext(mock.patch.object(_samples, "_rollouts", taking_a_second(_samples._rollouts)))
         self.enterContext(mock.patch.object(Job, "play", watched))
         return metrics

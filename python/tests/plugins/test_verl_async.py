@@ -74,18 +74,18 @@ class StreamTest(VerlTrainerTest):
         (self.dir / "reward.py").write_text("def score(response, bonus): return bonus or 0")
         stream, groups = self.stream(), []
         stream.release(0)
-        play = Job._play_group
+        play = Job.play
         without = threading.Event()
 
-        def row_without_it_first(job, task, source):
-            if "bonus" in task:
+        def row_without_it_first(job, tasks, **more):
+            if "bonus" in tasks[0]:
                 without.wait()
             try:
-                return play(job, task, source)
+                return play(job, tasks, **more)
             finally:
                 without.set()
 
-        with mock.patch.object(Job, "_play_group", row_without_it_first):
+        with mock.patch.object(Job, "play", row_without_it_first):
             stream.submit([TASKS[0], TASKS[1] | {"bonus": 1}], lambda _, group: groups.append(group) or True)
             wait_until("the groups have ended", lambda: not stream._threads)
         stream.check()

@@ -257,12 +257,11 @@ class Trial(ExitStack):
                 self.found.need("a state across updates", False)
             return None
         with ThreadPoolExecutor(len(tasks)) as threads:
-            calls = [threads.submit(job._play_group, row, source) for row, source in tasks]
+            calls = [threads.submit(job.play, [row], source=source, across_updates=True) for row, source in tasks]
             while self.policy.weights < jobs.LAST_VERSION:
                 self.update(job)
-            groups, figures = zip(*(call.result() for call in calls))
-        metrics = job._record_step({"trained": figures, "dropped": [], "version": jobs.LAST_VERSION})
-        return [dict(row) for group in groups for row in group.rows()], metrics
+            batch = focus_rollouts.Batch.join(call.result() for call in calls)
+        return [dict(row) for row in batch.rows()], job.record_step(batch)
 
     def checked_run(self) -> Run:
         run = Run(self.job, read_rows(Path("run")))

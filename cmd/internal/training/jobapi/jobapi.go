@@ -120,12 +120,11 @@ func (s Server) Handler() http.Handler {
 	})
 	m.HandleFunc("GET /v1/pictures/{sha256}", s.sendPicture)
 	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows, r.Call) })
-	route(m, "POST /v1/play/across-updates", func(ctx context.Context, r playRequest) (any, error) {
-		return job.PlayAcrossUpdates(ctx, r.Source, r.Rows, r.Call)
-	})
-	route(m, "POST /v1/play/group", func(ctx context.Context, r playRequest) (any, error) {
-		return job.PlayGroup(ctx, r.Source, r.Rows, r.Call)
-	})
+	for _, path := range []string{"POST /v1/play/across-updates", "POST /v1/play/group"} {
+		route(m, path, func(ctx context.Context, r playRequest) (any, error) {
+			return job.PlayAcrossUpdates(ctx, r.Source, r.Rows, r.Call)
+		})
+	}
 	route(m, "POST /v1/play/check", func(ctx context.Context, r playRequest) (any, error) {
 		return struct{}{}, job.CheckRows(ctx, r.Source, r.Rows, r.Call)
 	})

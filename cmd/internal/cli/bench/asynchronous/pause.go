@@ -57,7 +57,7 @@ func timePauses(gpus, open int, seed uint64, out io.Writer) (err error) {
 // keepOpen asks for one group after another until ctx ends.
 func keepOpen(ctx context.Context, s *training.Session, row func(n int) json.RawMessage) error {
 	for n := 0; ; n++ {
-		_, err := s.PlayGroup(ctx, "", []json.RawMessage{row(n)}, 0)
+		_, err := s.PlayAcrossUpdates(ctx, "", []json.RawMessage{row(n)}, 0)
 		if ctx.Err() != nil {
 			return nil
 		}

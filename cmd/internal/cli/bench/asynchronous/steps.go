@@ -150,7 +150,7 @@ func (t *trainer) submit(ctx context.Context, n, step int) {
 		g := &submitted{step: step}
 		t.untrained = append(t.untrained, g)
 		t.calls.Go(func() {
-			g.tokens, g.err = tokensOf(t.session.PlayGroup(ctx, "", []json.RawMessage{row}, 0))
+			g.tokens, g.err = tokensOf(t.session.PlayAcrossUpdates(ctx, "", []json.RawMessage{row}, 0))
 			t.ended <- g
 		})
 	}
