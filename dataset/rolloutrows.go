@@ -77,6 +77,12 @@ func untrainedFirst(regions []rollout.Region) []rollout.Region {
 			others = append(others, region)
 		}
 	}
+	// A program's reply that follows a branch point stands last in the log, even if the program has not used it.
+	for i, region := range slices.Backward(others) {
+		if region.Turns[0].Unused() == "" {
+			return slices.Concat(untrained, others[:i], others[i+1:], others[i:i+1])
+		}
+	}
 	return append(untrained, others...)
 }
 

@@ -15,6 +15,9 @@ type Episode struct {
 	// of a context manager called the tools of the task. It lacks the notes of folds, and replies that an agent program
 	// never used. The replies of an agent that is not trained stand last.
 	Replies []Reply
+
+	// answer is the turn of [State].Answer, or nil.
+	answer *Turn
 }
 
 // Reply is one whole reply of an episode.
@@ -84,7 +87,11 @@ func (s State) Episode() Episode {
 	if len(replies) == 0 {
 		return Episode{Prompt: s.Seed}
 	}
-	return Episode{Prompt: replies[0].prompt, Replies: replies}
+	e := Episode{Prompt: replies[0].prompt, Replies: replies}
+	if s.Answer > 0 {
+		e.answer = s.Live()
+	}
+	return e
 }
 
 // placedTurn is a turn with its position in the log.
@@ -138,15 +145,25 @@ func (e Episode) Conversations() []Episode {
 	return all
 }
 
-// Main returns the conversation that rewards read. It ends with the answer, which is the last reply of the
-// main agent in the log.
-func (e Episode) Main() Episode {
+// answerIndex returns the index of the answer among the replies, or -1. Unless an agent program has named it, the answer
+// is the last reply of the main agent in the log.
+func (e Episode) answerIndex() int {
 	answer := -1
 	for i := range e.Replies {
-		if r := &e.Replies[i]; (r.Turns[0].Main() || r.Turns[0].Kind() == SubAgentAction) && (answer < 0 || r.At > e.Replies[answer].At) {
+		r := &e.Replies[i]
+		if r.Turns[0] == e.answer {
+			return i
+		}
+		if (r.Turns[0].Main() || r.Turns[0].Kind() == SubAgentAction) && (answer < 0 || r.At > e.Replies[answer].At) {
 			answer = i
 		}
 	}
+	return answer
+}
+
+// Main returns the conversation that rewards read. It ends with the answer.
+func (e Episode) Main() Episode {
+	answer := e.answerIndex()
 	if answer < 0 {
 		return Episode{Prompt: e.Prompt}
 	}
@@ -156,7 +173,7 @@ func (e Episode) Main() Episode {
 	if slices.ContainsFunc(replies, isOther) {
 		replies = slices.DeleteFunc(slices.Clone(replies), isOther)
 	}
-	return Episode{Prompt: replies[0].prompt, Replies: replies}
+	return Episode{Prompt: replies[0].prompt, Replies: replies, answer: e.answer}
 }
 
 // Completion returns all messages after the prompt.

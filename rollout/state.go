@@ -43,6 +43,9 @@ type State struct {
 	Settled *Transition
 	// Output is what an agent program has printed or returned. It is nil if no program has played.
 	Output *string `json:",omitempty"`
+	// Answer is the position in the log, from 1, of the last turn of an agent program's main conversation. It is 0 if no
+	// program has played. [Turn.Main] cannot tell this in a branch, whose parent may have had another main agent.
+	Answer int `json:",omitempty"`
 	// Parts are the rewards of the job for an ended rollout. They replace those of the
 	// environment. Nil means that the job has no rewards of its own, or that
 	// they are not computed yet.
@@ -182,6 +185,9 @@ func (s State) Ended(why StopReason, f *Failure) State {
 // Live returns the last task turn of the present conversation; the next prompt
 // begins with its Context. It returns nil when there is no such turn yet.
 func (s State) Live() *Turn {
+	if s.Answer > 0 {
+		return s.log.At(s.Answer - 1)
+	}
 	for i := s.log.Len() - 1; i >= 0; i-- {
 		t := s.log.At(i)
 		if !t.Main() {

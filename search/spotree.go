@@ -37,6 +37,7 @@ func (c SPOTree) Validate() error {
 // Strategy returns one pass.
 func (c SPOTree) Strategy() Strategy {
 	s := Strategy{Name: "spo-tree", Credit: "td", Passes: []Pass{{Allocator: Levels{Widths: slices.Clone(c.Widths), Segment: c.Segment}}}}
+	s.PlaysToEnd = len(c.Widths) <= 2
 	s.PlannedRollouts = 1
 	for _, width := range c.Widths {
 		s.PlannedRollouts *= width
@@ -65,7 +66,7 @@ func (l Levels) Traits() Traits { return Traits{Inner: len(l.Widths) > 1} }
 func (l Levels) Open(v *View) Selector {
 	s := &levelSelector{view: v, levels: l}
 	if len(l.Widths) > 0 {
-		s.addChildren(Root, 0)
+		s.addChildren(Root, 0, 0)
 	}
 	return s
 }
@@ -75,18 +76,20 @@ type levelSelector struct {
 	levels Levels
 }
 
-// addChildren queues the children of a node.
-func (s *levelSelector) addChildren(from NodeID, level int) {
+// addChildren queues the children of a node, without those that it has already.
+func (s *levelSelector) addChildren(from NodeID, level, existing int) {
 	p := Pick{From: from, Decisions: s.levels.Segment}
 	if level == len(s.levels.Widths)-1 {
 		p.Decisions = 0
 	}
-	s.add(p, s.levels.Widths[level])
+	s.add(p, s.levels.Widths[level]-existing)
 }
 
 func (s *levelSelector) Applied(_ Expansion, nodes []*Node) {
 	// Every edge is one node, so the depth of a node is its level.
-	if n := nodes[len(nodes)-1]; n.Branchable && n.Depth < len(s.levels.Widths) {
-		s.addChildren(n.ID, n.Depth)
+	// An agent program has played on from its first node, so that node has a child already.
+	n := nodes[0]
+	if n.Branchable && n.Depth < len(s.levels.Widths) {
+		s.addChildren(n.ID, n.Depth, len(n.children))
 	}
 }

@@ -36,8 +36,9 @@ type Strategy struct {
 	// [Pick.Apart]. It is the weight of the root; see credit.Tree.Planned. It is not needed if trained rollouts share
 	// no turns. With 0, a job takes Rollouts, or else grows one tree with made-up turns and counts.
 	PlannedRollouts int
-	// PlaysToEnd says that each expansion plays its rollout to the end. An agent program cannot stop on
-	// the way, so it branches only with such a strategy.
+	// PlaysToEnd says that each expansion may play its rollout to the end. An agent program cannot stop on
+	// the way, so it branches only with such a strategy. For a pick with Decisions, it gives two nodes: the
+	// branch point at which the expansion would have ended, and the end of the rollout.
 	PlaysToEnd bool
 
 	solvedAbove *float64

@@ -161,9 +161,9 @@ func (ck sourceChecker) fitsProgram(source *Source) error {
 	switch {
 	case !source.Plan.hasProgram(), !s.Inner() && !stopsOnTheWay:
 		return nil
-	case source.Env.Abilities().Terminal == nil:
-		return fmt.Errorf("the search %s branches within rollouts. A program does that only in the sandbox of `env: terminal`, "+
-			"where a replay has no effect outside and its files can be compared: use search: group", s.Name)
+	case source.Plan.HandsOut():
+		return fmt.Errorf("the search %s branches within rollouts, so focus must be able to start the program again. "+
+			"Name the program with player.path or player.command, or use search: group", s.Name)
 	case !s.PlaysToEnd || stopsOnTheWay:
 		others := strings.Join(ck.plan.registry.strategiesThatPlayToEnd(), ", ")
 		return fmt.Errorf("a program runs each branch to its end, and the search %s stops on the way: use group, %s", s.Name, others)

@@ -35,7 +35,7 @@ func (a *advisor) branchAdvice(s *Source) string {
 	levels, _ := a.algorithm.Strategy.Passes[0].Allocator.(search.Levels)
 	switch {
 	case s.Plan.hasProgram():
-		return "A program branches only between the requests of its main agent, where search.branch_points allows it, and cannot use `segments`"
+		return "A program branches only before a request that is its only open one, where search.branch_points allows it, and cannot use `segments`. With `pairs`, it must send more requests than search.steps"
 	case levels.Segment > 1 && everywhere && !a.algorithm.forksOnlyAtRoot(s):
 		key := "search.segment"
 		if a.plan.registry.Strategies.Key(a.plan.Config.Search, "steps") != nil {

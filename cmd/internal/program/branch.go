@@ -1,9 +1,12 @@
 package program
 
 import (
+	"context"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"focus/agent"
@@ -15,7 +18,9 @@ import (
 // branchRecord is what the branches of a rollout need to replay it. The run's log keeps it, and it never changes.
 type branchRecord struct {
 	// Play is a random id of this run of the program. Another run of the same rollout can leave other files.
-	Play    string
+	Play string
+	// Seed is that of the program's random numbers. All branches of a rollout have the same, so that they draw as it did.
+	Seed    int64 `json:",omitempty"`
 	Gateway *gateway.Record
 	Notes   []fileRecord
 	Git     gitDates `json:",omitzero"`
@@ -82,6 +87,44 @@ func droppedBranch(from rollout.State, m *gateway.Mismatch) rollout.State {
 	return from.Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.NotReproduced + m.Reason, Detail: m.Detail})
 }
 
+// playPast plays an expansion that is to end after some decisions. A program cannot stop on the way, so it plays to its
+// end. The path has the first branch point after that many requests, if there is one, and the end.
+func (p *Player) playPast(ctx context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
+	requests := x.Decisions + branchPointOf(x).requests()
+	x.Decisions = 0
+	x.Keep = true
+	path, err := p.Play(ctx, x)
+	for _, c := range path {
+		if c.Branchable && c.State.Env.(*branchPoint).requests() >= requests {
+			return []agent.Checkpoint{c, path[len(path)-1]}, err
+		}
+	}
+	return path[max(0, len(path)-1):], err
+}
+
+// requests counts the replies that the program has got before the branch point, of all its agents. It is 0 if p is nil.
+func (p *branchPoint) requests() int {
+	if p == nil {
+		return 0
+	}
+	return len(p.turns) - 1
+}
+
+// seedOf returns the seed of the program's random numbers in an expansion.
+func (p *Player) seedOf(x agent.Expansion) int64 {
+	if from := branchPointOf(x); from != nil {
+		return from.Seed
+	}
+	return rollout.DeriveSeed("program", strconv.FormatInt(p.job.Agent.Seed, 10), string(x.Task.Key()), x.Branch)
+}
+
+// recordOf returns what branches need of an execution whose session has ended.
+func recordOf(t *execution) branchRecord {
+	r := branchRecord{Play: rand.Text(), Seed: t.seed, Gateway: t.session.Record(), Notes: t.workspace.notes, Git: t.git}
+	r.Gateway.Exact = t.attempt == nil
+	return r
+}
+
 // checkpoints returns a checkpoint for each branch point of a rollout, and then one for its end. All of them share
 // their first turns with x.From.
 func (p *Player) checkpoints(x agent.Expansion, end rollout.State, r *branchRecord) (path []agent.Checkpoint) {
@@ -125,6 +168,7 @@ func withLogOf(s, end rollout.State) rollout.State {
 	s.Failure = end.Failure
 	s.Settled = end.Settled
 	s.Output = end.Output
+	s.Answer = end.Answer
 	s.Counts = end.Counts
 	return s.WithTurn() // the turns account for all these messages
 }

@@ -3,13 +3,11 @@ package program
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -154,7 +152,10 @@ func (p *Player) Code() map[string]string {
 
 // Play plays a rollout or a branch to its end, or takes it from the log.
 func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
-	if x.Decisions > 0 || x.From != nil && branchPointOf(x) == nil {
+	if x.Decisions > 0 {
+		return p.playPast(ctx, x)
+	}
+	if x.From != nil && branchPointOf(x) == nil {
 		return nil, blame.Mark(blame.Job, errors.New("a program plays from the root or from one of its branch points to the end, and the search asks for something else"))
 	}
 	if err := p.checkPictures(ctx, x.Task); err != nil {
@@ -171,12 +172,12 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		p.warnOfUncertainMain(ctx, s)
 		return p.checkpoints(x, s, r), nil
 	}
-	*r = branchRecord{}
 	s, err := p.playUntilAnswered(ctx, x, r)
 	// A branch whose replay differs would continue from other files than the model has seen. Another try
 	// would most likely differ again, so it is dropped without a score.
 	if m, ok := errors.AsType[*gateway.Mismatch](err); ok {
 		s = droppedBranch(*x.From, m)
+		*r = branchRecord{}
 		err = nil
 		p.job.warn(notice.BranchDropped, secret.Of(ctx).Scrub(fmt.Sprintf("task %s: a branch did not reproduce its parent, so it is dropped and not scored: %v", x.Task.ID, m)))
 	}
@@ -243,11 +244,11 @@ func afterFirst(turns int64, counted *atomic.Int64, step func([]*rollout.Turn)) 
 	}
 }
 
-// play runs the program for one rollout, and scores it. It fills the record r if the rollout has a score and may get
-// branches.
+// play runs the program for one rollout, and scores it. It fills the record r if the rollout may get branches.
 func (p *Player) play(ctx context.Context, x agent.Expansion, t *execution, r *branchRecord) (s rollout.State, err error) {
 	t.limit = cmp.Or(p.config.Timeout, safetyTimeout)
-	t.seed = rollout.DeriveSeed("program", strconv.FormatInt(p.job.Agent.Seed, 10), string(x.Task.Key()), x.Branch)
+	t.seed = p.seedOf(x)
+	*r = branchRecord{}
 	if p.terminal != nil {
 		t.git = gitDatesOf(branchPointOf(x))
 		t.attempt, err = p.terminal.Open(ctx, x.Task, x.Log, t.git.Setup, p.command.mounts...)
@@ -258,8 +259,8 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, t *execution, r *b
 		t.git = t.git.afterSetup(t.attempt.GitDates, time.Now())
 		t.limit = cmp.Or(p.config.Timeout, t.attempt.AgentTime, t.limit)
 	}
-	if from := branchPointOf(x); t.attempt != nil && (x.Keep || from != nil) {
-		t.workspace = newWorkspace(t.attempt.Box, from)
+	if from := branchPointOf(x); x.Keep || from != nil {
+		t.workspace = newWorkspace(t.attempt, from)
 		t.session = p.job.Gateway.OpenAt(ctx, p.Model, x, t.workspace, from.past())
 	} else {
 		t.session = p.job.Gateway.Open(ctx, p.Model, x)
@@ -269,6 +270,10 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, t *execution, r *b
 	end := p.run(ctx, t)
 	why, f := end.stopReason(t)
 	s, err = t.session.Finish(why, f)
+	// A rollout that fails later keeps its branch points. Otherwise its failure would decide whether it gets branches.
+	if x.Keep {
+		*r = recordOf(t)
+	}
 	p.noteMain(s)
 	end.err = cmp.Or(end.err, p.sharedHang(t, end))
 	if _, mismatch := errors.AsType[*gateway.Mismatch](err); mismatch && (end.err != nil || t.session.Requests() == 0) {
@@ -300,9 +305,6 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, t *execution, r *b
 		return s, err
 	}
 	t.workspace.addCounts(s.Counts)
-	if x.Keep {
-		*r = branchRecord{Play: rand.Text(), Gateway: t.session.Record(), Notes: t.workspace.notes, Git: t.git}
-	}
 	return s, nil
 }
 

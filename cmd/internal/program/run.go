@@ -20,8 +20,8 @@ type execution struct {
 	plays   *gateway.Plays
 	seed    int64
 	limit   time.Duration
-	// attempt is the sandbox of the task, and is nil on the host. workspace is nil unless the rollout runs in a sandbox
-	// and is a branch or may get branches.
+	// attempt is the sandbox of the task, and is nil on the host. workspace is nil unless the rollout is a branch or
+	// may get branches.
 	attempt   *sandbox.TaskAttempt
 	workspace *workspace
 	git       gitDates

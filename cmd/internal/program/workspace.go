@@ -34,8 +34,9 @@ type fileRecord struct {
 	Time  time.Duration
 }
 
-// workspace is the sandbox of a rollout that branches. It implements [gateway.Workspace].
+// workspace has the files and the time of a rollout that branches. It implements [gateway.Workspace].
 type workspace struct {
+	// box is nil outside a sandbox, where no files or processes are compared.
 	box *sandbox.Box
 	// from is the branch point at which the rollout starts. It is nil at the root.
 	from *branchPoint
@@ -57,8 +58,12 @@ type workspace struct {
 	untracked bool
 }
 
-func newWorkspace(box *sandbox.Box, from *branchPoint) *workspace {
-	w := &workspace{box: box, from: from, started: make(chan struct{}), reached: make(chan struct{})}
+// newWorkspace returns the workspace of a rollout. attempt is nil on the host.
+func newWorkspace(attempt *sandbox.TaskAttempt, from *branchPoint) *workspace {
+	w := &workspace{from: from, started: make(chan struct{}), reached: make(chan struct{})}
+	if attempt != nil {
+		w.box = attempt.Box
+	}
 	if from == nil {
 		close(w.reached)
 	}
@@ -72,6 +77,9 @@ func (w *workspace) Begin(ctx context.Context) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	if w.box == nil {
+		return nil
+	}
 	w.ownProcesses, err = w.box.Live(ctx)
 	if errors.Is(err, sandbox.ErrEnded) {
 		return nil // the end of the program says so
@@ -82,6 +90,9 @@ func (w *workspace) Begin(ctx context.Context) (err error) {
 // changedFiles returns the hashes of the files that have changed since its last call. idle is false if a process of the
 // model still runs after the time grace.
 func (w *workspace) changedFiles(ctx context.Context, grace time.Duration) (files map[string]string, idle bool, err error) {
+	if w.box == nil {
+		return nil, true, nil
+	}
 	for wait := 2 * time.Millisecond; ; wait *= 2 {
 		live, err := w.box.Live(ctx)
 		if err != nil {

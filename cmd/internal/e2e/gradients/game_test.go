@@ -16,6 +16,8 @@ type state struct {
 	earns float64
 	// looksLost says that a search draws a lot here.
 	looksLost bool
+	// confuses says that an agent program shows a new random id here.
+	confuses bool
 }
 
 func choose(name string, chance float64, yes, no *state) *state {
@@ -79,6 +81,8 @@ type game struct {
 	form  form
 	// keys are lines of the job file.
 	keys string
+	// habit is that of the agent program that plays. It is empty for the agent's loop.
+	habit string
 }
 
 // form says how the policy writes its moves.

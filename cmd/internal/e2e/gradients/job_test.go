@@ -66,7 +66,12 @@ func (s setting) play(t testing.TB, g game, ts tasks) (map[rollout.TaskID]update
 
 func (s setting) run(t testing.TB, g game, ts tasks) (job.Summary, []notice.Warning) {
 	dir := t.TempDir()
-	text := fmt.Sprintf("policy: tabular\nenv: referee\nseed: %d\ntasks: {count: %d}\n", ts.seed, ts.count)
+	text := fmt.Sprintf("env: referee\ntasks: {count: %d}\n", ts.count)
+	if g.habit != "" {
+		slowtest.NeedPython(t)
+		text = g.programKeys(t, dir, ts.count)
+	}
+	text += fmt.Sprintf("policy: tabular\nseed: %d\n", ts.seed)
 	text += "run: {concurrency: 1, drain: 1h, give_up_after: -1}\n" + g.keys + "\n" + s.keys
 	if s.python != "" {
 		slowtest.NeedPython(t)

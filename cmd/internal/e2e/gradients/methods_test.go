@@ -68,7 +68,7 @@ const (
 )
 
 func methods(t *testing.T) []method {
-	return slices.Concat(builtInSearches(), options(), mishaps(t), pythonSearches(t))
+	return slices.Concat(builtInSearches(), programs(), options(), mishaps(t), pythonSearches(t))
 }
 
 func builtInSearches() []method {

@@ -221,7 +221,7 @@ func TestAProgramBranchesWithAStrategyThatPlaysToTheEnd(t *testing.T) {
 	_, _, err := openJob(t, r, "7", keys+"mine")
 	require.ErrorContains(t, err, errBuilt.Error())
 	_, _, err = openJob(t, r, "7", keys+"spo-tree")
-	require.ErrorContains(t, err, "the search spo-tree stops on the way: use group, mine, rewind, tree-grpo, treerl, vineppo")
+	require.ErrorContains(t, err, "the search spo-tree stops on the way: use group, mine, pairs, rewind, tree-grpo, treerl, vineppo")
 }
 
 func TestAWrapperOfTerminalLosesNothing(t *testing.T) {

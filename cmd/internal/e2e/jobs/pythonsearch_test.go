@@ -393,5 +393,5 @@ func TestPythonSearchRefusesAProgram(t *testing.T) {
 	s := newSearcher(t, "halves")
 	_, _, err := openJob(t, cmd.Builtin(), "7", fmt.Sprintf("tasks: %q, reward: exact, player: {kind: program, command: [sh]}, python: {workers: 1}, search: %q",
 		s.beside("tasks.jsonl"), s.beside("omegaprm.py")))
-	require.ErrorContains(t, err, "the search python branches within rollouts")
+	require.ErrorContains(t, err, "the search python stops on the way")
 }

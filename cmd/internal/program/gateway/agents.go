@@ -123,7 +123,7 @@ func nameAgents(turns []*turn, main *turn) {
 		case (t.isSubagent() || t.req.AgentHeader != "") && t.hasSameHeaders(main):
 			// A program may name all its agents. Then each conversation under the name of main is the main agent's.
 			t.agent = ""
-		case t.firstOfAgent.isReplayed():
+		case t.firstOfAgent.isReplayed() && t.firstOfAgent.Turn.Agent != "":
 			// A program may give its subagents random names. One that began in the parent keeps the name from there.
 			t.agent = t.firstOfAgent.Turn.Agent
 		case t.isSubagent():
@@ -158,6 +158,10 @@ func numberAgents(turns []*turn, main *turn) (numbers map[*turn]int, highestOfPa
 		case t.isReplayed():
 			number, _ := strconv.Atoi(t.Turn.Agent) // 0 for the main agent
 			highestOfParent = max(highestOfParent, number)
+			// The main agent of the parent need not be that of the branch.
+			if t.Turn.Agent == "" && t.firstOfAgent == t && main != nil && t != main.firstOfAgent && !t.hasOwnName(main) {
+				firstTurns = append(firstTurns, t)
+			}
 		case t.firstOfAgent == t && !t.hasOwnName(main) && (main == nil || t != main.firstOfAgent):
 			firstTurns = append(firstTurns, t)
 		}

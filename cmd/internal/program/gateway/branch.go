@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"time"
+
 	"focus/cmd/internal/program/gateway/wire"
 	"focus/policy"
 	"focus/rollout"
@@ -15,6 +17,8 @@ type Record struct {
 	Refused map[string]*wire.Error
 	// Others has the requests for other models from before the last branch point.
 	Others []OtherRecord `json:",omitempty"`
+	// Exact says that the requests are all that a branch can compare, so that similar texts prove nothing.
+	Exact bool `json:",omitempty"`
 }
 
 // TurnRecord is what a branch needs of one turn. The log of a run stores it under these field names.
@@ -51,32 +55,47 @@ type Past struct {
 	*Record
 }
 
+// togetherWithin is the most time between two requests that a program sends together. They can arrive in either order.
+const togetherWithin = 100 * time.Millisecond
+
+// isJoinedBy reports whether a later request was sent together with that of t. It has the given times on the session's
+// clock and in reality. A request that comes later while t is open does not count: it would meet only long replies.
+func (t *turn) isJoinedBy(requestedAt int, requestTime time.Time) bool {
+	return requestedAt < t.repliedAt && requestTime.Sub(t.requestTime) < togetherWithin
+}
+
 // markBranchPoints finds the turns before which a branch can start, and gives each turn the number of branch points so
 // far. A replay must be able to bring the program to exactly the moment of a branch point. The turns are in the order
 // of their requests.
+//
+// A point must not depend on its own reply or on what follows, so this does not read the [placement] of a turn. For
+// example, a reviewer that runs only after a success becomes the main agent. If only the main agent had points, only
+// failures would share their weight with a branch.
 func markBranchPoints(turns []*turn) {
-	// blocking has the earlier turns that allow no branch point until a later request builds on them.
-	blocking := map[*turn]bool{}
+	// A replay would deliver a reply that the parent has lost, and the program would take another way.
+	lost := map[*turn]bool{}
+	// A subagent whose call has no result yet may be changing files in the background.
+	workingSubagents := map[string]bool{}
 	lastReplyAt := 0
 	points := 0
 	for i, t := range turns {
 		// While two requests are open, timing decides what the program has done, and a replay has another timing.
 		earlierRequestsEnded := lastReplyAt < t.requestedAt
-		nextRequestWaited := i+1 == len(turns) || turns[i+1].requestedAt > t.repliedAt
-		isMainDecision := t.agent == "" && !t.isFold && t.isTrained()
-		t.isBranchPoint = t.workspaceRecorded && isMainDecision && earlierRequestsEnded && nextRequestWaited && len(blocking) == 0
+		cameAlone := i+1 == len(turns) || !t.isJoinedBy(turns[i+1].requestedAt, turns[i+1].requestTime)
+		t.isBranchPoint = t.workspaceRecorded && earlierRequestsEnded && cameAlone && len(lost)+len(workingSubagents) == 0
 		if t.isBranchPoint {
 			points++
 		}
 		t.pointsSoFar = points
 
 		lastReplyAt = max(lastReplyAt, t.repliedAt)
-		delete(blocking, t.predecessor)
-		// A subagent whose call has no result yet may be changing files in the background.
-		subagentIsWorking := t.agent != "" && t.isTrained() && t.hasCalls() && !t.isPassedOver()
-		// A replay would deliver a reply that the parent has lost, and the program would take another way.
-		if subagentIsWorking || !t.delivered {
-			blocking[t] = true
+		delete(lost, t.predecessor)
+		if !t.delivered {
+			lost[t] = true
+		}
+		delete(workingSubagents, t.req.Agent)
+		if t.isSubagent() && t.hasCalls() {
+			workingSubagents[t.req.Agent] = true
 		}
 	}
 }

@@ -183,7 +183,7 @@ func TestABranchAfterASubagentARetryAndACompaction(t *testing.T) {
 	}
 	parent, record, _, err := r.play("0", steadyWorkspace{}, Past{}, programWith("a1"))
 	require.NoError(t, err)
-	require.Equal(t, []int{3, 5, 6}, pointsOf(record), "none within the subagent, and none before the fold")
+	require.Equal(t, []int{3, 4, 5, 6}, pointsOf(record), "none within the subagent")
 	for _, point := range pointsOf(record) {
 		before := r.policy.Calls()
 		branch, _, _, err := r.play("1", steadyWorkspace{}, pastOf(parent, record, point), programWith("b2"))
@@ -239,16 +239,16 @@ func TestWhereBranchPointsAre(t *testing.T) {
 		points, notes int
 	}{
 		{"before the second turn", goOn, 1, 1},
-		{"after a subagent without a name, but not before it", func(r *rig, history []obj) {
+		{"before and after a subagent without a name", func(r *rig, history []obj) {
 			r.chat("helped", user("help"))
 			goOn(r, history)
-		}, 1, 2},
+		}, 2, 2},
 		{"not before a subagent with a name", func(r *rig, _ []obj) { r.ask("helped", body(user("help")), named("a")...) }, 0, 0},
 		{"not before a compaction", func(r *rig, history []obj) { r.ask("notes", body(history...), compaction...) }, 0, 0},
-		{"not before a reply that is thrown away", func(r *rig, history []obj) {
+		{"also before a reply that is then thrown away", func(r *rig, history []obj) {
 			r.chat("bad", history...)
 			goOn(r, history)
-		}, 1, 2},
+		}, 2, 2},
 		{"not after a reply that was lost", func(r *rig, history []obj) {
 			r.askAndLose("lost", body(user("title")), named("a")...)
 			goOn(r, history)
@@ -258,11 +258,6 @@ func TestWhereBranchPointsAre(t *testing.T) {
 			goOn(r, history)
 			title.reply("a title")
 		}, 0, 0},
-		{"not if another request comes before the reply", func(r *rig, history []obj) {
-			main := r.start(body(history...))
-			r.ask("a title", body(user("title")), named("a")...)
-			main.reply("done")
-		}, 0, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := open(t)
@@ -299,7 +294,7 @@ func TestABranchWithSubagentsWithoutNames(t *testing.T) {
 	r := open(t)
 	parent, record, parentAnswers, err := r.play("0", steadyWorkspace{}, Past{}, withHelpers([]string{"part 1", "part 2"}, nil))
 	require.NoError(t, err)
-	require.Equal(t, []int{3, 4}, pointsOf(record))
+	require.Equal(t, []int{1, 2, 3, 4}, pointsOf(record))
 	past := pastOf(parent, record, 3)
 
 	t.Run("they ask in another order, and a third one follows", func(t *testing.T) {

@@ -27,7 +27,7 @@
 //
 //   - forest (forest.go, match.go, history.go) holds the messages and the turns, and finds earlier replies in a request.
 //   - budget (budget.go) holds the limits of turns and tokens.
-//   - replayer (replay.go, otherreplay.go) answers a branch with the parent's replies.
+//   - replayer (replay.go, likeness.go, otherreplay.go) answers a branch with the parent's replies.
 //   - reservations (reservations.go) holds the place of each conversation in the cache of a server.
 //
 // The other two work outside that lock, because they take long: sampler (sampler.go, logprobs.go) asks the policy, and
@@ -84,13 +84,13 @@
 //     refusal leaves the rollout without a reward, unless the template has refused the model's own reply.
 //  12. A key opens one session. A body has at most [MaxBody] or [MaxBodyWithPictures] bytes, and
 //     [MaxMessages] messages. A session serves [MaxOpen] requests at once, and others wait.
-//  13. A branch point lies before a turn of the main agent that is no fold, if its request was the only open one
-//     to any model and has one choice, no subagent had a call without a result, all earlier replies had arrived,
-//     and the [Workspace] agrees.
+//  13. A branch point depends only on what came before its reply. It lies before a turn that no header gives to a
+//     subagent or a compaction, if its request was the only open one to any model and has one choice, no such subagent
+//     had a call without a result, all earlier replies had arrived, and the [Workspace] agrees.
 //  14. A branch answers the requests before its point with the parent's replies, ids of calls, usage and refusals.
 //     It finds each by the reply that it continues, its name, roles and tools, and the form that it asks for. Its
-//     texts must be the same as the parent's or similar to them, by the rule of package replay. Anything else is a
-//     [Mismatch]. A branch with a text that is only similar is counted as inexact.
+//     texts must be the same as the parent's, or in a sandbox similar to them, by the rule of package replay. Anything
+//     else is a [Mismatch]. A branch with a text that is only similar is counted as inexact.
 //  15. A branch samples only after its workspace is checked, and from the very ids of the parent's prompt. Later
 //     requests are matched against the replayed text. The parent's turns count against the limits.
 //  16. A request for a name that is not the trained policy makes no turn of the session. Its answer is

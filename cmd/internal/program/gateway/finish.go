@@ -58,6 +58,9 @@ func (b *rolloutBuilder) build(turns []*turn, programStop rollout.StopReason, pr
 	for _, t := range log {
 		state = state.WithTurn(t.logEntry())
 	}
+	if main != nil && !main.isFold {
+		state.Answer = 1 + slices.Index(slices.Collect(state.Turns()), main.logEntry())
+	}
 	state.Branch = b.expansion.Branch
 	state.Counts = b.counts
 

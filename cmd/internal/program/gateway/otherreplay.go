@@ -46,12 +46,15 @@ func otherRecords(log []*turn, calls []*otherCall) (records []OtherRecord) {
 	return records
 }
 
-// dropOverlappedPoints allows no branch at a turn during which another model had a request. Timing has decided what
-// the program had done by then, and a replay has another timing.
+// dropOverlappedPoints allows no branch at a turn that was requested while another model had a request, or together with
+// one. Timing has decided what the program had done by then, and a replay has another timing.
 func dropOverlappedPoints(turns []*turn, calls []*otherCall) {
 	for _, t := range turns {
 		overlaps := func(call *otherCall) bool {
-			return call.Asked < t.repliedAt && (call.answeredAt == 0 || call.answeredAt > t.requestedAt)
+			if call.Asked > t.requestedAt {
+				return t.isJoinedBy(call.Asked, call.requestTime)
+			}
+			return call.answeredAt == 0 || call.answeredAt > t.requestedAt
 		}
 		if t.workspaceRecorded && slices.ContainsFunc(calls, overlaps) {
 			t.workspaceRecorded = false
@@ -91,7 +94,7 @@ func (r *replayer) findSimilarOther(request *OtherRecord) int {
 		if verdict == replay.Same {
 			return i
 		}
-		if verdict == replay.Similar && similar < 0 {
+		if verdict == replay.Similar && similar < 0 && !r.past.Exact {
 			similar = i
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/engine/tally"
@@ -37,6 +38,7 @@ type otherCall struct {
 	digest string
 	// OtherRecord has its Body only in a rollout that branches.
 	OtherRecord
+	requestTime time.Time
 	// equalBefore counts the earlier calls with the same digest.
 	equalBefore int
 	// answeredAt is the time of the answer on the session's clock, or 0 if there is none yet. done is closed when the
@@ -177,7 +179,7 @@ func (o *otherCalls) callFor(model *otherModel, r *http.Request, request chatapi
 	call := &otherCall{
 		model: model, digest: digest, equalBefore: len(o.byDigest[digest]), done: make(chan struct{}), waiters: 1,
 		afterLimit: o.life.stopCauses().limit != "",
-		Model:      model.name, Route: request.Route,
+		Model:      model.name, Route: request.Route, requestTime: time.Now(),
 	}
 	if o.keepsAll {
 		call.Body = hashed

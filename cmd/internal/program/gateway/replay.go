@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"focus/agent"
 	"focus/cmd/internal/program/gateway/wire"
@@ -142,6 +141,7 @@ func (r *replayer) findInParent(t *turn, messages []wire.Message, number int) (i
 		}
 		recorded := r.past.Turns[i].Conversation.Messages
 		match, differs := r.compareMessages(recorded.From(firstNew), messages[firstNew:])
+		differs = cmp.Or(differs, r.compareTools(r.past.Turns[i].Conversation.Tools, t.req.Tools))
 		if differs != nil {
 			mismatch = differs
 			continue
@@ -172,48 +172,6 @@ func (r *replayer) hasSameForm(i int, t *turn, messages int) bool {
 		record.Shape == t.shaping.fingerprint() &&
 		recorded.Messages.Len() == messages+1 && // the recorded messages end with the reply
 		slices.EqualFunc(recorded.Tools, t.req.Tools, sameName)
-}
-
-// likeness says how well the messages of a branch's request match the messages of the parent's request.
-type likeness struct {
-	// identical counts the messages with the very same text.
-	identical int
-	// inexact says that a message is only similar, as "0 failed" is to "3 failed".
-	inexact bool
-}
-
-// compareMessages compares the messages of a replay with the parent's.
-func (r *replayer) compareMessages(recorded []rollout.Message, replayed []wire.Message) (likeness, *Mismatch) {
-	var l likeness
-	for i, now := range replayed {
-		was := recorded[i]
-		if was.Role != now.Role {
-			return l, &Mismatch{"requests", fmt.Sprintf("a message has the role %s, and had %s in the parent", now.Role, was.Role)}
-		}
-		// No rule says that two pictures are similar, and the program may act on what it has seen.
-		if !slices.EqualFunc(was.Pictures, now.Pictures, samePicture) {
-			return l, &Mismatch{"picture", fmt.Sprintf("a %s message has other pictures than in the parent", now.Role)}
-		}
-		// The parent's record has a reply that the program has moved without its outer blanks, although the program got
-		// them. So blanks do not count in a reply.
-		if was.Sampled != nil && slices.Equal(strings.Fields(was.Content), strings.Fields(now.Content)) {
-			was.Content = now.Content
-		}
-		if was.Content == now.Content {
-			l.identical++
-		}
-		switch verdict, detail := r.volatile.Compare(was.Content, now.Content); verdict {
-		case replay.Similar:
-			// Most commands print times or process ids, so few branches would be left if numbers had to be
-			// equal. The files of the branch are compared too, and the model sees the parent's text.
-			l.inexact = true
-		case replay.OtherExitCode:
-			return l, &Mismatch{"exit_code", "a result " + detail}
-		case replay.OtherWord:
-			return l, &Mismatch{"output", fmt.Sprintf("a %s message %s", now.Role, detail)}
-		}
-	}
-	return l, nil
 }
 
 // restoreReplayed copies from the parent whether each replayed turn is a fold and whether it is trained. It returns

@@ -1,0 +1,34 @@
+"""An agent program that plays the game in game.json. Each reply of the model is the letter of a move."""
+
+import asyncio
+import http.client
+import json
+import uuid
+from contextlib import closing
+from pathlib import Path
+from urllib.parse import urlsplit
+
+GAME = json.loads(Path(__file__).with_name("game.json").read_text(encoding="utf-8"))
+
+
+def ask(base_url: str, api_key: str, messages: list[dict[str, str]]) -> str:
+    address = urlsplit(base_url)
+    with closing(http.client.HTTPConnection(address.netloc)) as connection:
+        body = json.dumps({"messages": messages})
+        connection.request("POST", address.path + "/chat/completions", body, {"Authorization": "Bearer " + api_key})
+        return str(json.load(connection.getresponse())["choices"][0]["message"]["content"])
+
+
+async def play(base_url: str, api_key: str) -> float:
+    history = [{"role": "user", "content": "Play."}]
+    while True:
+        move = await asyncio.to_thread(ask, base_url, api_key, history)
+        rule = GAME["rules"][move]
+        if rule["over"]:
+            break
+        observation = str(uuid.uuid4()) if rule["confuses"] else "."
+        history += [{"role": "assistant", "content": move}, {"role": "user", "content": observation}]
+    if GAME["habit"] == "reviews" and rule["reward"] == 1:
+        review = [{"role": "system", "content": "You review."}, {"role": "user", "content": f"Play. It was {move}"}]
+        await asyncio.to_thread(ask, base_url, api_key, review)
+    return float(rule["reward"])
