@@ -76,7 +76,8 @@ func PromptLen(main rollout.Episode) int {
 func answerAt(main rollout.Episode) int {
 	last := -1
 	for at, r := range positions(main) {
-		if r.Turns[0].IsReply() || r.Turns[0].Kind() == rollout.SubAgentAction {
+		// In the branch of a program, a shared turn has the agent's name from the parent.
+		if t := r.Turns[0]; t.IsReply() || t.Kind() == rollout.SubAgentAction || t.Conversation != nil {
 			last = at
 		}
 	}

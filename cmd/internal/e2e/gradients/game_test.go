@@ -16,7 +16,7 @@ type state struct {
 	earns float64
 	// looksLost says that a search draws a lot here.
 	looksLost bool
-	// confuses says that an agent program shows a new random id here.
+	// confuses says that the twin of an agent program shows another number here.
 	confuses bool
 }
 

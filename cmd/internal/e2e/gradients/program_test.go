@@ -67,3 +67,11 @@ func (g game) programKeys(t testing.TB, dir string, count int) string {
 	const keys = "tasks: %q\nplayer: {kind: program, path: %q}\npython: {workers: 1}\n"
 	return fmt.Sprintf(keys, filepath.Join(dir, "tasks.jsonl"), filepath.Join(dir, "program.py"))
 }
+
+func TestATwinThatSendsAnotherNumberIsDropped(t *testing.T) {
+	t.Parallel()
+	sum, _ := pairs(4, 1).run(t, lostTwins(), tasks{count: 2, dice: seeded{}})
+	require.Positive(t, sum.Gateway["dropped.output"])
+	require.Positive(t, sum.Gateway["reproduced"])
+	require.Equal(t, 2*4, sum.Gateway["dropped.output"]+sum.Gateway["reproduced"])
+}

@@ -3,12 +3,14 @@
 import asyncio
 import http.client
 import json
-import uuid
+import random
 from contextlib import closing
 from pathlib import Path
 from urllib.parse import urlsplit
 
 GAME = json.loads(Path(__file__).with_name("game.json").read_text(encoding="utf-8"))
+# A twin draws the same number as its sibling, so it finds that number here.
+DRAWN: set[float] = set()
 
 
 def ask(base_url: str, api_key: str, messages: list[dict[str, str]]) -> str:
@@ -20,13 +22,16 @@ def ask(base_url: str, api_key: str, messages: list[dict[str, str]]) -> str:
 
 
 async def play(base_url: str, api_key: str) -> float:
+    number = random.random()
+    is_twin = number in DRAWN
+    DRAWN.add(number)
     history = [{"role": "user", "content": "Play."}]
     while True:
         move = await asyncio.to_thread(ask, base_url, api_key, history)
         rule = GAME["rules"][move]
         if rule["over"]:
             break
-        observation = str(uuid.uuid4()) if rule["confuses"] else "."
+        observation = "2." if is_twin and rule["confuses"] else "1."
         history += [{"role": "assistant", "content": move}, {"role": "user", "content": observation}]
     if GAME["habit"] == "reviews" and rule["reward"] == 1:
         review = [{"role": "system", "content": "You review."}, {"role": "user", "content": f"Play. It was {move}"}]
