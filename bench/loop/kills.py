@@ -45,7 +45,7 @@ def train(folder: Path, steps: int, events: Connection) -> None:
             job.update_weights(MODEL, versions[0])
         for step in range(len(versions), min(len(versions) + steps, STEPS + 1)):
             batch = job.batch(GROUPS)
-            sampled = {version for row in batch.rows() for version in row["span_version"] if version}
+            sampled = {version for row in batch.views() for version in row["span_version"] if version}
             assert sampled and sampled <= set(versions[-2:]), (sampled, versions[-2:])
             assert get(f"{URL}/weight_info")["weight_version"].partition("~")[0] == versions[-1]
             saved["trained"] += [group[0]["task_id"] for group in batch]

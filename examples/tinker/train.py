@@ -36,7 +36,7 @@ def main(args: argparse.Namespace) -> None:
                 evaluate(job, step, args.eval_tasks)
             step += 1
             batch = job.batch(args.groups)
-            data = policy.data(batch.rows(), undo_means=args.skyrl)
+            data = policy.data(batch, undo_means=args.skyrl)
             if data:
                 trainer.forward_backward(data, args.loss).result()
             # SkyRL's server samples from the weights that it trains, so the optimizer runs inside the update.

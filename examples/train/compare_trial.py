@@ -68,7 +68,7 @@ def trial(program: str, part: str, setting: dict[str, Any], seed: int) -> list[t
             for mark in setting["marks"]:
                 while tokens < mark:
                     batch = job.batch(groups=setting["tasks"])
-                    rows = [row for row in batch.rows() if trainable(row) and any(weighted(row))]
+                    rows = [row for row in batch.views() if trainable(row) and any(weighted(row))]
                     train(model, optimizer, rows, args, unpacked if setting["unpacked"] else packed)
                     save(model, args)
                     tokens, rounds = tokens + int(batch.metrics["generated_tokens"]), rounds + 1

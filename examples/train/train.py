@@ -53,7 +53,7 @@ def main(args: argparse.Namespace) -> None:
             line: dict[str, Any] = {"round": number}
             if number > 0:
                 batches = collect(job, args.tasks, number * args.tokens - tokens["generated"])
-                rows = [without_loss(row, args.leave_out) for batch in batches for row in batch.rows()]
+                rows = [without_loss(row, args.leave_out) for batch in batches for row in batch.views()]
                 solved = {row["rollout_id"]: row["reward"] > 0 for row in rows if row["reward"] is not None}
                 rows = [row for row in rows if trainable(row) and any(weighted(row))]
                 optimizer.param_groups[0]["lr"] = args.lr * (1 - (number - 1) / args.rounds)  # smaller steps at the end: the curve jumps less

@@ -138,3 +138,42 @@ def random_game(seed):
             yield 0.5, draw("reward", past), events
 
     return game
+
+
+def paying_game(seed, ending):
+    """Returns a game whose moves are paid at once, and for each of its rollouts the `Pay`.
+
+    After a move, a sub-agent may move too, and a fold may follow. `ending` says how the return follows from the pay.
+    """
+
+    def draw(*about):
+        return random.Random(f"{seed} {about}").random()
+
+    asks = [draw("asks", turn) < 0.5 for turn in range(3)]
+    rollouts, pays = [], []
+    for fact, *moves in itertools.product(BOTH, repeat=4 + sum(asks)):
+        left, past, events, visible, of_moves = iter(moves), [fact], [See(fact)], [fact], []
+        for turn in range(3):
+            past.append(next(left))
+            events += [Move(past[-1], 0.1 + 0.8 * draw("policy", visible)), Talk(1 + int(3 * draw("reply", past)))]
+            of_moves.append(draw("pay", past))
+            visible = [*visible, past[-1]]
+            if asks[turn]:
+                past.append(next(left))
+                events += [Begin(("question", turn)), Move(past[-1], 0.4), BACK, See(past[-1]), Talk(1)]
+                of_moves.append(draw("pay", past))
+            if draw("folds", turn) < 0.5:
+                visible = [turn, draw("notes", past) < 0.5]
+                events += [Begin(tuple(visible)), Talk(2)]
+        pay = Pay(of_moves, ending != "replaces", ending == "breaks" and draw("breaks", past) < 0.3)
+        rollouts.append((0.5, 0 if pay.broke else pay.counts * sum(of_moves) + draw("score", past), events))
+        pays.append(pay)
+    return lambda: iter(rollouts), pays
+
+
+class Pay(NamedTuple):
+    """What the environment has paid for each move of a rollout, in the order of time."""
+
+    of_moves: list[float]
+    counts: bool  # False if the job's reward replaces that of the environment.
+    broke: bool  # The environment broke at the end, so the return is 0 and `reward_step` is null.

@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -10,23 +11,26 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from typing import Literal
 
+import numpy as np
 import torch
 import transformers
 from focus_rollouts import (
     Job,
     JobError,
+    Pack,
     Row,
     check_logprobs,
     hf,
     pack,
     trainable,
-    weighted,
 )
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer
 from transformers.utils.logging import disable_progress_bar
 
 MAX_RATIO = 2.0  # the limit of truncated importance sampling
+PART_TOKENS = 1_000_000  # Packs take up to 76 bytes for a token, so only those of about so many tokens exist at once.
 
 
 def main(args: argparse.Namespace) -> None:
@@ -50,7 +54,7 @@ def main(args: argparse.Namespace) -> None:
             batch = job.batch(groups=args.groups)
             # In the pause, focus sends the server no request, not even a health check.
             with job.paused(), asleep(args.server) if args.sleep else contextlib.nullcontext():
-                numbers = learn(model, optimizer, batch.rows(), args)
+                numbers = learn(model, optimizer, batch.views(), args)
                 save(model, weights, args.dtype)
                 numbers |= release_memory(args.device)
             job.update_weights(weights, version=step)
@@ -103,29 +107,53 @@ def learn(
         raise SystemExit(
             "this loss needs the same temperature for all tokens, above 0: set it only in `sampling` of the job"
         )
-    tokens = sum(
-        weight * mask for row in rows for weight, mask in zip(row["weights"] or [], row["loss_mask"], strict=True)
-    )
-    useful = [row for row in rows if any(weighted(row))]  # a zero-variance group has no gradient
-    packs = pack(useful, 1 if hf.unpackable(model) else args.pack_tokens)
-    computed = []
-    for packed in packs:
-        with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
-            logprobs = hf.logprobs(model, packed, temperature=temperature)
-        sampled, advantages, weights = (
-            torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights)
-        )
-        gap = logprobs.detach() - sampled
-        # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.
-        ratio = gap.exp().clamp(max=MAX_RATIO)
-        loss = -(ratio * weights * advantages * logprobs).sum() / tokens
-        loss.backward()
-        computed.append(logprobs.detach())
-    drift = {"drift": check_logprobs(packs, torch.cat(computed))} if packs else {}
+    tokens = sum(float(trained(row, "weights").sum(dtype=float)) for row in rows)
+    useful = [row for row in rows if trained(row, "advantages").any()]  # a zero-variance group has no gradient
+    drifts, terms = [], []
+    for part in parts(useful):
+        packs = pack(part, 1 if hf.unpackable(model) else args.pack_tokens)
+        computed = torch.cat([backward(model, packed, temperature, tokens, args) for packed in packs])
+        drifts.append(check_logprobs(packs, computed))
+        terms.append(len(computed))
+    drift = {"drift": float(np.average(drifts, weights=terms))} if drifts else {}
     norm = torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0, error_if_nonfinite=True)
     optimizer.step()
     optimizer.zero_grad()
     return drift | {"grad_norm": norm.item()}
+
+
+def trained(row: Row, column: Literal["weights", "advantages"]) -> np.ndarray:
+    """Returns the values of the trained tokens."""
+    return np.asarray(row[column])[np.flatnonzero(row["loss_mask"])]
+
+
+def parts(rows: list[Row]) -> Iterator[list[Row]]:
+    """Yields the rows in parts of whole groups."""
+    part: list[Row] = []
+    for _, group in itertools.groupby(rows, lambda row: row["group_id"]):
+        part += group
+        if sum(len(row["token_ids"]) for row in part) >= PART_TOKENS:
+            yield part
+            part = []
+    if part:
+        yield part
+
+
+def backward(
+    model: transformers.PreTrainedModel, packed: Pack, temperature: float, tokens: float, args: argparse.Namespace
+) -> torch.Tensor:
+    """Adds the gradient of a pack, and returns its logprobs. `tokens` is the weight of the whole batch."""
+    with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
+        logprobs = hf.logprobs(model, packed, temperature=temperature)
+    sampled, advantages, weights = (
+        torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights)
+    )
+    gap = logprobs.detach() - sampled
+    # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.
+    ratio = gap.exp().clamp(max=MAX_RATIO)
+    loss = -(ratio * weights * advantages * logprobs).sum() / tokens
+    loss.backward()
+    return logprobs.detach()
 
 
 def save(model: transformers.PreTrainedModel, folder: pathlib.Path, dtype: str) -> None:

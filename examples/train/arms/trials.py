@@ -120,7 +120,7 @@ class Sampler:
                 raise RuntimeError("rollouts have failed, so the arms are not comparable: try the job with `focus run`")
             self.tokens += int(batch.metrics["generated_tokens"])
             self.groups += int(batch.metrics["groups"])
-            yield from batch.rows()
+            yield from batch.views()
 
 
 class Learner:

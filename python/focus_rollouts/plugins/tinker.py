@@ -32,7 +32,7 @@ class TinkerPolicy(ServedPolicy):
 
         with TinkerPolicy(client) as policy, Job("job.yaml", policy=policy) as job:
             batch = job.batch(groups=8)
-            trainer.forward_backward(policy.data(batch.rows()), "importance_sampling")
+            trainer.forward_backward(policy.data(batch), "importance_sampling")
 
     A job with `sampling.min_p`, `arrays` or images is refused. A rejected key, a spent budget or an expired checkpoint raises `JobError`.
     Each open `Job` needs a policy of its own, because an update changes the weights of only one job.

@@ -76,6 +76,11 @@ class Step(unittest.TestCase):
         self.assertLess((got - self.want).norm() / self.want.norm(), 1e-3)
         self.assertAlmostEqual(numbers["drift"], self.gaps.abs().mean().item(), places=4)
 
+    def test_parts_of_a_large_batch_give_the_same_step(self):
+        with mock.patch.object(loop, "PART_TOKENS", 1):
+            self.assertEqual(len(list(loop.parts(self.rows))), 6)
+            self.test_float32()
+
     def test_bfloat16_only_rounds(self):
         got, _ = self.learn(dtype="bfloat16")
         error = (got - self.want).norm() / self.want.norm()
