@@ -51,7 +51,7 @@ class Learner:
         useful = [
             batch[n] for n, group in enumerate(batch.table["advantages"].chunks) if group.flatten().to_numpy().any()
         ]
-        if rows := [row for group in useful for row in group if trainable(row) and any(weighted(row))]:
+        if rows := [row for group in useful for row in group.views() if trainable(row) and any(weighted(row))]:
             if (drift := train(self.model, optimizer, rows, ONE_STEP)["drift"]) > 1e-3:
                 raise RuntimeError(f"the logprobs of the rows differ from those of the trainer by {drift}")
             self.model.save_pretrained(self.folder / "model")

@@ -145,6 +145,25 @@ def check_prefill(found: Findings, job: Job, rollout: Rollout) -> None:
     found.equal("prefill", jobs.PREFILL in first, job.features["prefill"] == "yes")
 
 
+def check_earned(found: Findings, job: Job, rollout: Rollout) -> None:
+    """A critic subtracts from a reply's target what the game has paid for the earlier replies, and their penalties."""
+    penalties, so_far = {}, 0.0
+    for turn in rollout.turns:
+        penalties[turn.id] = so_far
+        if rollout.env not in ("program", "agents"):
+            so_far += turn.info.get("fold", {}).get("penalty", 0)
+    paid = 0.0
+    for reply in rollout.replies:
+        for turn in reply.turns:
+            info = turn.row["info"]
+            *_, got = info["volatile"]["earned"][: info["turns"].index(turn.info) + 1]
+            # A sub-agent does not get the penalties of its own fold.
+            if not (reply.delegated and so_far):
+                found.need("earned before a turn", abs(got - paid - penalties[turn.id]) < 1e-9, (got, paid))
+            found.met["turns after a reward"] += paid != 0
+        paid += check_lots.of_reply(job, rollout, reply)
+
+
 def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
     job, info = run.job, rollout.last["info"]
     # After given turns, the questions of a manager can reach a limit before the first reply.
@@ -155,6 +174,7 @@ def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
         add_given(found, run, rollout)
     state = play(found, job, rollout)
     check_prefill(found, job, rollout)
+    check_earned(found, job, rollout)
     if rollout.broke:
         check_broken(found, job, rollout, state)
         return

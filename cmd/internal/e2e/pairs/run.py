@@ -44,6 +44,7 @@ EVENTS = [
     "edited replies",
     "episodes",
     "targets of a critic",
+    "turns after a reward",
     "twins that differ",
     "typed episodes",
     "typed prefills",
