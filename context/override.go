@@ -5,7 +5,7 @@ import (
 	"runtime"
 )
 
-// This file guesses whether a manager has its own ShouldCompact, from the origin of that method. Managers embed
+// This file guesses whether a manager has its own ShouldCompact or Prepare, from the origin of that method. Managers embed
 // [Base] and declare nothing, and a job must not take them for managers that never compact. No other code may guess so.
 
 // decidesItself reports whether a context manager has its own ShouldCompact, but still the HasTrigger of [Base]. That

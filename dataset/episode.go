@@ -46,8 +46,12 @@ func noteEpisode(rows []builtRow, end *rollout.State) error {
 		t := reply.Turns[len(reply.Turns)-1]
 		row := rowOf[t]
 		shown := row.taskMessages(end)
+		covers := t.Covers
+		if t.Conversation != nil {
+			covers = shownIn(t.Conversation).Len()
+		}
 		for i, m := range news {
-			at := t.Covers - len(news) + i
+			at := covers - len(news) + i
 			if at >= 0 && at < shown.Len() && reflect.DeepEqual(shown.At(at), m) {
 				pieces = appendQuote(pieces, row.Row, at)
 				continue
@@ -64,15 +68,14 @@ func noteEpisode(rows []builtRow, end *rollout.State) error {
 	return nil
 }
 
-// taskMessages returns the messages in a row's column `messages`, if they are the rollout's own conversation.
-// Otherwise, as for an agent program, the list is empty.
+// taskMessages returns the messages in a row's column `messages`.
 func (r builtRow) taskMessages(end *rollout.State) (none rollout.List[rollout.Message]) {
 	if r.Sample == nil || r.Messages == nil {
 		return none
 	}
 	last := r.turns[len(r.turnsOfMessages())-1]
 	if last.Conversation != nil {
-		return none
+		return shownIn(last.Conversation)
 	}
 	all, _ := end.Conversation(last.ContextVersion)
 	return all.Truncate(last.Covers)

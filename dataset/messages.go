@@ -42,11 +42,22 @@ func conversation(s rollout.State, last *rollout.Turn) []rollout.Message {
 	if last.Tag != rollout.TagTask || last.Covers <= 0 {
 		return nil
 	}
+	if last.Conversation != nil {
+		return shownIn(last.Conversation).AppendTo(nil)
+	}
 	all, ok := s.Conversation(last.ContextVersion)
 	if !ok || all.Len() < last.Covers {
 		return nil
 	}
 	return all.Truncate(last.Covers).AppendTo(nil)
+}
+
+// shownIn returns the messages of a conversation as the model has seen them.
+func shownIn(c *rollout.Conversation) rollout.List[rollout.Message] {
+	if c.Shown.Len() > 0 {
+		return c.Shown
+	}
+	return c.Messages
 }
 
 // encodeMessages writes a conversation. Tool arguments that are not JSON become a string.

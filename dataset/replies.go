@@ -68,8 +68,8 @@ func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Messa
 	positions := make([]int, len(turns))
 	for i, t := range turns {
 		switch {
-		case t.Conversation != nil:
-			positions[i] = t.Conversation.Messages.Len() - 1
+		case t.Conversation != nil && (t.Fold == nil || t.Conversation.Messages.Len() > 0):
+			positions[i] = shownIn(t.Conversation).Len() - 1
 		case t.Fold != nil:
 			positions[i] = len(t.Fold.Messages) - 1
 		default:

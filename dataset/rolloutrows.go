@@ -66,12 +66,13 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 	return out, noteEpisode(out, &r.end.State)
 }
 
-// untrainedFirst moves the regions of untrained model names and of side questions to the front. Some trainers read the
+// untrainedFirst moves the regions of untrained model names, of side questions and of unread notes to the front. Some trainers read the
 // reward from the last row of a rollout, so that row must be a valid one of the task.
 func untrainedFirst(regions []rollout.Region) []rollout.Region {
 	var untrained, others []rollout.Region
 	for _, region := range regions {
-		if rollout.UnusedReason(region.Turns[0].Unused()) == rollout.UnusedUntrained || region.Turns[0].IsSideQuestion() {
+		first := region.Turns[0]
+		if rollout.UnusedReason(first.Unused()) == rollout.UnusedUntrained || first.IsSideQuestion() || first.Fold != nil && first.Unused() != "" {
 			untrained = append(untrained, region)
 		} else {
 			others = append(others, region)
@@ -92,10 +93,13 @@ func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 	if f := s.Info.Turns[len(turns)-1].Fold; last.Kind().Separate() && f != nil && !f.Accepted && f.Issue == "" {
 		s.volatile().SubAgent = true
 	}
-	if c := last.Conversation; c != nil && !last.IsSideQuestion() {
+	if c := last.Conversation; c != nil && !last.IsSideQuestion() && (last.Fold == nil || c.Messages.Len() > 0) {
 		s.Info.Unfinished = c.Unfinished
-		list := c.Messages.AppendTo(nil)
+		list := shownIn(c).AppendTo(nil)
 		s.noteReplies(turns, list)
+		if last.Fold == nil {
+			r.described, r.describedRow = list, s.Row
+		}
 		if err := r.fillMessages(s, list); err != nil {
 			return err
 		}
@@ -114,7 +118,7 @@ func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 // describeTask writes the state's own conversation up to the last of the turns. It writes nothing for those of a fold.
 func (r *rolloutRows) describeTask(s *Sample, turns []*rollout.Turn) (err error) {
 	last := turns[len(turns)-1]
-	if last.Agent != "" {
+	if last.Agent != "" && last.Conversation == nil {
 		return nil // the state has only the conversation of the main agent
 	}
 	list := conversation(r.end.State, last)

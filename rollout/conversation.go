@@ -14,6 +14,9 @@ type Conversation struct {
 	// its prompt showed.
 	Messages List[Message]
 	Tools    []ToolSchema
+	// Shown is what the model has seen in place of Messages, after a context manager has rewritten the history of a
+	// program. Otherwise it is empty. Rows have these messages, and rewards read the others.
+	Shown List[Message] `json:"-"`
 	// Unused is the [UnusedReason] why the reply is kept but not trained. It is empty for a trained reply.
 	Unused string
 	// Unfinished says that the agent was still at work when the rollout ended.

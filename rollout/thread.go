@@ -14,8 +14,9 @@ type thread struct {
 	// last is the newest reply of the conversation. history has the messages of its request, followed by that reply.
 	last    *Reply
 	history List[Message]
-	// fold is the newest turn of an accepted fold since the newest reply, or nil.
-	fold *Turn
+	// noted is the newest turn of an accepted fold since the newest reply, or nil. fold is the newest of those that
+	// an agent program has made itself. The notes of a context manager are in no history.
+	noted, fold *Turn
 	// notes has the messages in which the agent program has shown the notes of its folds to the model.
 	notes []Message
 }
@@ -34,6 +35,7 @@ func (th *thread) addReply(s *State, r *Reply) {
 	}
 	th.last = r
 	th.fold = nil
+	th.noted = nil
 }
 
 // readHistory fills in a reply whose turn has not recorded its message. It reads the reply, and the observations of the
@@ -134,11 +136,14 @@ func (th *thread) addFold(t *Turn) {
 		return
 	}
 	// A fold can take several turns. If none is marked as the notes, the last turn counts as the notes.
-	if t.Notes == NotesUnmarked && th.fold != nil && th.fold.ContextVersion == t.ContextVersion {
+	if t.Notes == NotesUnmarked && th.noted != nil && th.noted.ContextVersion == t.ContextVersion {
 		th.last.Notes = th.last.Notes[:len(th.last.Notes)-1]
 	}
 	th.last.Notes = append(th.last.Notes, notes.Content)
-	th.fold = t
+	th.noted = t
+	if t.Fold == nil {
+		th.fold = t
+	}
 }
 
 func (th *thread) readFoldRequest(request List[Message]) {

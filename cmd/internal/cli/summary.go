@@ -303,6 +303,9 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	} else if n := tally.CountAfterStop.In(s.Gateway); n > 0 {
 		line("dropped", "%s sampled after a stop string", counted(n, "token"))
 	}
+	if n := tally.CountRefolds.In(s.Gateway); n > 0 {
+		line("refolded", "%s had to be made again, because the program changed messages that were folded already; a program that only appends needs none", counted(n, "fold"))
+	}
 	if models, all := s.OfGateway(tally.GroupModels); all > 0 {
 		line("models", "%d requests for other models, which are not trained: %s", all, causes(models))
 	}

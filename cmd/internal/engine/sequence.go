@@ -106,7 +106,7 @@ func startOf(r rollout.Reply) int {
 func (q *sequencer) prompt(task rollout.Task, e rollout.Episode) ([]rollout.TokenID, error) {
 	first := e.Replies[0]
 	t := first.Turns[0]
-	isUnchanged := !q.manager.Edits && t.ContextVersion == 0 || t.Conversation != nil
+	isUnchanged := !q.manager.Edits && t.ContextVersion == 0 || t.Conversation != nil && t.Conversation.Shown.Len() == 0
 	if isUnchanged && t.Kind() != rollout.SubAgentAction {
 		return t.Prefix().Slice(), nil
 	}

@@ -95,13 +95,6 @@ func (p *Plan) checkProgram() error {
 	refuse := func(key string) {
 		errs = append(errs, fmt.Errorf("%s: cannot be used with a program, which writes its own prompts: remove it", key))
 	}
-	switch {
-	case c.ContextKinds() == wholeContext:
-	case p.Source != "":
-		errs = append(errs, errors.New("context: cannot be used with a program, which writes its own prompts: give this source `context: []`"))
-	default:
-		refuse("context")
-	}
 	if c.Agent.FinalAnswer != nil && *c.Agent.FinalAnswer {
 		refuse("agent.final_answer")
 	}
@@ -117,8 +110,8 @@ func (p *Plan) checkProgram() error {
 	if c.Agent.MaxParseFailures != 0 {
 		errs = append(errs, errors.New("agent.max_parse_failures: cannot be used with a program, which gets every reply: remove it"))
 	}
-	if c.Agent.MaxFoldFailures != 0 {
-		errs = append(errs, errors.New("agent.max_fold_failures: cannot be used with a program, which folds for itself: remove it"))
+	if c.Agent.MaxFoldFailures != 0 && c.ContextKinds() == wholeContext {
+		errs = append(errs, errors.New("agent.max_fold_failures: counts only the folds of `context`, and not those that a program makes itself: remove it"))
 	}
 	if c.Value.Given() && !KindOf(&p.registry.Values, c.Value).ReadsEpisode {
 		errs = append(errs, errors.New("value: cannot be used with a program, whose next prompt is not known: remove it"))

@@ -12,6 +12,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway"
+	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )
 
@@ -170,6 +171,8 @@ func withLogOf(s, end rollout.State) rollout.State {
 	s.Output = end.Output
 	s.Answer = end.Answer
 	s.Counts = end.Counts
+	s.Rewrites = end.Rewrites
+	s = foldnotes.WithDiscardedOf(&s, &end)
 	return s.WithTurn() // the turns account for all these messages
 }
 

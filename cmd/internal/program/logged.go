@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"focus/internal/resume/replies"
+	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )
 
@@ -18,8 +19,11 @@ type loggedState struct {
 	Seed, Messages []loggedMessage
 	// Turns has the turns that follow the checkpoint [lineage].From.
 	Turns []loggedTurn
-	After string          `json:",omitempty"`
-	Notes json.RawMessage `json:",omitempty"`
+	// Rewrites are those of the context manager. Discarded has the positions of the turns of [foldnotes.Discarded].
+	Rewrites  []rollout.Rewrite `json:",omitempty"`
+	Discarded []int             `json:",omitempty"`
+	After     string            `json:",omitempty"`
+	Notes     json.RawMessage   `json:",omitempty"`
 }
 
 // lineage is the place of a rollout in its tree. The zero value is a rollout from the root.
@@ -52,6 +56,11 @@ type loggedTurn struct {
 	Text    *rollout.Text    `json:",omitempty"`
 	Invalid *rollout.Invalid `json:",omitempty"`
 	Calls   *loggedMessage   `json:",omitempty"`
+	// Shown has the messages of [rollout.Conversation].Shown after the first SharedShown. Fold is set if a context manager
+	// has asked for the turn.
+	SharedShown int             `json:",omitempty"`
+	Shown       []loggedMessage `json:",omitempty"`
+	Fold        *loggedFold     `json:",omitempty"`
 }
 
 // loggedMessage is a message as the log stores it. It adds the sampled token ids, and has the arguments of tool calls
@@ -60,11 +69,13 @@ type loggedMessage struct {
 	rollout.Message
 	Arguments [][]byte          `json:"arguments,omitempty"`
 	IDs       []rollout.TokenID `json:"ids,omitzero"`
+	IsSummary bool              `json:"summary,omitempty"`
+	IsMasked  bool              `json:"masked,omitempty"`
 }
 
 func packMessages(all ...rollout.Message) (out []loggedMessage) {
 	for _, m := range all {
-		w := loggedMessage{Message: m, IDs: m.Sampled}
+		w := loggedMessage{Message: m, IDs: m.Sampled, IsSummary: m.Summary, IsMasked: m.Masked}
 		w.ToolCalls = slices.Clone(m.ToolCalls)
 		for i, c := range m.ToolCalls {
 			w.Arguments = append(w.Arguments, c.Arguments)
@@ -81,6 +92,8 @@ func unpackMessages(all ...loggedMessage) (out []rollout.Message) {
 			w.ToolCalls[i].Arguments = w.Arguments[i]
 		}
 		w.Sampled = w.IDs
+		w.Summary = w.IsSummary
+		w.Masked = w.IsMasked
 		out = append(out, w.Message)
 	}
 	return out
@@ -100,9 +113,15 @@ func logRollout(log *replies.Answers, s rollout.State, l lineage) error {
 	before := l.last()
 	for _, t := range turns[l.From.Len():] {
 		packed := packTurn(t, before)
-		packed.Earlier = 1 + slices.Index(turns, t.Earlier)
+		if t.Earlier != nil {
+			packed.Earlier = 1 + slices.Index(turns, t.Earlier)
+		}
 		p.Turns = append(p.Turns, packed)
-		before = t
+		before = baseAfter(before, t)
+	}
+	p.Rewrites = s.Rewrites.From(0)
+	for _, t := range foldnotes.Discarded(&s).From(0) {
+		p.Discarded = append(p.Discarded, slices.Index(turns, t))
 	}
 	notes, err := json.Marshal(l.Notes)
 	if err != nil {
@@ -114,6 +133,14 @@ func logRollout(log *replies.Answers, s rollout.State, l lineage) error {
 	}
 	log.Put(log.RolloutKey(), p)
 	return nil
+}
+
+// sharedMessages returns the length of an earlier list if a list continues it, and else 0.
+func sharedMessages(list, earlier rollout.List[rollout.Message]) int {
+	if n := earlier.Len(); n <= list.Len() && list.Shares(earlier, n) {
+		return n
+	}
+	return 0
 }
 
 // packTurn returns a turn as the log stores it, without what it shares with the turn before.
@@ -133,11 +160,11 @@ func packTurn(t, before *rollout.Turn) loggedTurn {
 	if c := t.Conversation; c != nil {
 		if b := before.Conversation; b != nil {
 			p.SameTools = reflect.DeepEqual(b.Tools, c.Tools)
-			if n := b.Messages.Len(); n <= c.Messages.Len() && c.Messages.Shares(b.Messages, n) {
-				p.SharedMessages = n
-			}
+			p.SharedMessages = sharedMessages(c.Messages, b.Messages)
+			p.SharedShown = sharedMessages(c.Shown, b.Shown)
 		}
 		p.Messages = packMessages(c.Messages.From(p.SharedMessages)...)
+		p.Shown = packMessages(c.Shown.From(p.SharedShown)...)
 		p.Turn.Conversation = new(*c)
 		p.Turn.Conversation.Tools = nil
 		if !p.SameTools {
@@ -148,6 +175,7 @@ func packTurn(t, before *rollout.Turn) loggedTurn {
 			}
 		}
 	}
+	p.packFold()
 	if t.Transition == nil {
 		return p
 	}
@@ -181,7 +209,11 @@ func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollou
 	for i := range p.Turns {
 		turns = append(turns, &p.Turns[i].Turn)
 	}
-	s = p.State.WithTurn(turns[:l.From.Len()]...)
+	s = p.State
+	s.Rewrites = s.Rewrites.Append(p.Rewrites...)
+	for _, t := range turns[:l.From.Len()] {
+		s = p.withTurn(s, t)
+	}
 	before := l.last()
 	s.Task = task
 	s.Seed = unpackMessages(p.Seed...)
@@ -192,8 +224,8 @@ func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollou
 			t.Earlier = turns[at-1]
 		}
 		log.CountReplayed(t)
-		s = s.WithTurn(t)
-		before = t
+		s = p.withTurn(s, t)
+		before = baseAfter(before, t)
 	}
 	return s, true
 }
@@ -202,7 +234,10 @@ func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollou
 func (p *loggedState) pictures() (all []*rollout.Picture) {
 	lists := [][]loggedMessage{p.Seed, p.Messages}
 	for _, t := range p.Turns {
-		lists = append(lists, t.Messages)
+		lists = append(lists, t.Messages, t.Shown)
+		if t.Fold != nil {
+			lists = append(lists, t.Fold.Messages)
+		}
 		for i := range t.Pictures {
 			all = append(all, &t.Pictures[i].Picture)
 		}
@@ -256,7 +291,12 @@ func (p *loggedTurn) unpack(before *rollout.Turn) *rollout.Turn {
 			c.Messages = before.Conversation.Messages
 		}
 		c.Messages = c.Messages.Append(unpackMessages(p.Messages...)...)
+		if p.SharedShown > 0 {
+			c.Shown = before.Conversation.Shown
+		}
+		c.Shown = c.Shown.Append(unpackMessages(p.Shown...)...)
 	}
+	p.unpackFold()
 	switch {
 	case p.Text != nil:
 		t.Transition.Action = *p.Text

@@ -104,6 +104,9 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := p.RehearseFolds(ctx, job.WithPictures); err != nil {
+		return nil, fmt.Errorf("context: %w", err)
+	}
 	p.Warnings = job.Warnings
 	p.KnownAgent = c.Agent != ""
 	p.InSandbox = p.terminal != nil
@@ -157,6 +160,9 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	}
 	if x.From != nil && branchPointOf(x) == nil {
 		return nil, blame.Mark(blame.Job, errors.New("a program plays from the root or from one of its branch points to the end, and the search asks for something else"))
+	}
+	if p.Folds() && (x.Keep || x.From != nil) {
+		return nil, blame.Mark(blame.Job, errors.New("a program with `context` cannot branch: use search: group"))
 	}
 	if err := p.checkPictures(ctx, x.Task); err != nil {
 		return nil, err

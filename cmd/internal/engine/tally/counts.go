@@ -18,6 +18,8 @@ const (
 	CountCancelled Count = "cancelled"
 	// CountTemplateForks counts the turns before which the chat template has changed earlier messages.
 	CountTemplateForks Count = "template_forks"
+	// CountRefolds counts the folds that were made again, because a program had changed the history before them.
+	CountRefolds Count = "refolds"
 	// CountUnknownResults counts the tool results that answer no known call.
 	CountUnknownResults Count = "unknown_results"
 	// CountSeveralNames counts the rollouts that asked for several model names, which were all trained.

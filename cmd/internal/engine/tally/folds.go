@@ -41,13 +41,14 @@ type foldPlace struct {
 
 // countFolds counts the folds of an ended rollout. The caller holds the lock.
 func (c *Counters) countFolds(s *rollout.State) {
-	if s.Rewrites.Len() == 0 {
-		// An agent program rewrites its context itself, and each of its folds is one turn.
-		for t := range s.Backward() {
-			if t.Tag == rollout.TagFold && t.Accepted {
-				c.countFold(foldPlace{after: t}, rollout.Rewrite{}, false)
-			}
+	// An agent program can rewrite its context itself, and each such fold is one turn.
+	for t := range s.Backward() {
+		isOfProgram := s.Rewrites.Len() == 0 || t.Fold == nil && t.Conversation != nil
+		if t.Tag == rollout.TagFold && t.Accepted && isOfProgram {
+			c.countFold(foldPlace{after: t}, rollout.Rewrite{}, false)
 		}
+	}
+	if s.Rewrites.Len() == 0 {
 		return
 	}
 	log := slices.Collect(s.Turns())

@@ -12,6 +12,7 @@ import (
 	"focus/internal/resume/replies"
 	"focus/internal/turn/branchdata"
 	"focus/internal/turn/giventext"
+	"focus/internal/turn/programenv"
 	"focus/rollout"
 	"focus/search"
 )
@@ -180,6 +181,9 @@ func (v *managerCall) call(ctx context.Context) (out managerResult, err error) {
 	v.warnOfChanges(out.Changes)
 	if out.Writes != nil && !v.c.Agent.Abilities().ExactTokens {
 		return out, v.badValueAt(v.path, fmt.Errorf("c.write: %w", giventext.ErrNoTokenIDs))
+	}
+	if out.Writes != nil && programenv.Is(v.c.Agent.Env()) {
+		return out, v.badValueAt(v.path, fmt.Errorf("c.write: %w", programenv.ErrWrites))
 	}
 	v.inChain = out.Again || v.c.Reason == contexts.ReasonAgain
 	if out.Messages != nil {

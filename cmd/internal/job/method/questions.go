@@ -14,6 +14,7 @@ import (
 	contexts "focus/context"
 	"focus/internal/turn/giventext"
 	"focus/internal/turn/pairing"
+	"focus/internal/turn/programenv"
 	"focus/rollout"
 )
 
@@ -105,6 +106,8 @@ func (qs *questions) open(th *thread, what json.RawMessage) error {
 		return fmt.Errorf("the job has no model %q: add it to the key `models` of this manager, as in models: {NAME: {url: …}}", th.Model)
 	case th.acts() && qs.affords != nil:
 		return errors.New("a search has no environment in which the tools of the task could run: use t.expand, or your own functions")
+	case (th.AllTools || len(th.TaskTools) > 0) && programenv.Is(qs.c.Agent.Env()):
+		return programenv.ErrActs
 	case th.acts() && qs.c.OpenIDs != nil:
 		return errors.New("the tools of the task cannot run inside a reply: ask with them only if c.open_ids is empty")
 	}

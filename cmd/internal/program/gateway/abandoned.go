@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -60,6 +61,7 @@ func (p *Plays) Again(s *Session) (bool, error) {
 	for _, call := range s.others.calls {
 		missed[call.id()] = !call.delivered
 	}
+	maps.Copy(missed, s.scheduler.missedCounts)
 	isAbandoned := errors.As(s.err, new(abandonedError))
 	p.inVain++
 	for id, isMissed := range missed {

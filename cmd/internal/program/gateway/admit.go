@@ -185,9 +185,13 @@ func (s *scheduler) setPrompt(t *turn, known *node, messages []wire.Message) err
 		t.req.Tools = t.anchor.req.Tools
 	}
 	var err error
-	if t.isPlain() {
+	switch {
+	case t.isPlain():
 		t.prompt, err = s.model.renderPlain(t.lastMessage, &t.req)
-	} else {
+	case s.model.folder != nil:
+		t.beginView()
+		err = s.model.renderUnfolded(t)
+	default:
 		err = s.model.render(t)
 	}
 	if err != nil {

@@ -81,6 +81,7 @@ func waitingCaller(turns []*turn, last *turn) *turn {
 func groupByAgent(turns []*turn) {
 	for _, t := range turns {
 		t.firstOfAgent = t
+		t.contextVersion = t.newRewrites(nil)
 		// The choices for one prompt are replies of one agent.
 		if first := t.firstOfPrompt(); first.firstOfAgent != nil {
 			t.firstOfAgent = first.firstOfAgent
@@ -97,7 +98,7 @@ func groupByAgent(turns []*turn) {
 		}
 		t.firstOfAgent = before.firstOfAgent
 		t.depth = before.depth + 1
-		t.contextVersion = before.contextVersion
+		t.contextVersion = before.contextVersion + t.newRewrites(before)
 		if before.foldAccepted {
 			t.contextVersion++
 		}

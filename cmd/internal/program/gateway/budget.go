@@ -10,9 +10,13 @@ type budget struct {
 	maxSteps int
 	// ignoredLimit is a max_tokens that focus itself has told the program, or 0.
 	ignoredLimit int
+	// oneAtATime says that a generation may use all tokens that are left, because nobody knows what its folds need.
+	oneAtATime bool
 
 	// sampled counts the tokens of all replies. reserved counts the tokens that running generations may still sample.
 	sampled, reserved int
+	// folded counts those of the sampled tokens that a context manager has asked for.
+	folded int
 	// running counts the generations that have not ended.
 	running int
 	// generationEnded is closed when a generation ends. It is nil while nobody waits for that.
@@ -57,7 +61,7 @@ func (b *budget) mustWait(steps, replies, maxTokens int) bool {
 		return false
 	}
 	// The end of the session would cancel the running generations, although the budget has admitted them.
-	if b.limitReached(steps) != "" {
+	if b.oneAtATime || b.limitReached(steps) != "" {
 		return true
 	}
 	// The running generations may use tokens that the new turn counts on. Say 150 tokens are left, a reply may have

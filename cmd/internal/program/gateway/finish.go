@@ -18,6 +18,8 @@ type rolloutBuilder struct {
 	causes     stopCauses
 	// counts becomes [rollout.State.Counts]. The builder adds the numbers of turns, tokens and rows.
 	counts map[string]int
+	// unanswered has the requests that have a view and no reply.
+	unanswered []*turn
 }
 
 // build returns the rollout, and its turns in the order in which it stores them. It takes the turns in the order of
@@ -55,9 +57,7 @@ func (b *rolloutBuilder) build(turns []*turn, programStop rollout.StopReason, pr
 	if main != nil {
 		choice.placeInEpisode(main)
 	}
-	for _, t := range log {
-		state = state.WithTurn(t.logEntry())
-	}
+	state = b.withLog(state, log)
 	if main != nil && !main.isFold {
 		state.Answer = 1 + slices.Index(slices.Collect(state.Turns()), main.logEntry())
 	}

@@ -21,6 +21,8 @@ type generation struct {
 	conversation *conversation
 	// reservedTokens is the most tokens that the generation may sample.
 	reservedTokens int
+	// foldedBefore is [budget].folded when the generation was admitted.
+	foldedBefore int
 	// mayBeBranchPoint says that the session has an earlier turn, and that no other generation is running.
 	mayBeBranchPoint bool
 }
@@ -49,6 +51,10 @@ func (s *scheduler) startGeneration(player *agent.Agent, t *turn) {
 	s.clock++
 	t.requestedAt = s.clock
 	t.waiters = 1
+	t.expectedTokens = t.prompt.Tokens.Len()
+	if t.base != nil {
+		t.expectedTokens = t.base.Turn.PrefixLen // the new length is known only after the fold
+	}
 	t.requestTime = time.Now()
 	t.done = make(chan struct{})
 	t.released = make(chan struct{})
@@ -64,6 +70,7 @@ func (s *scheduler) startGeneration(player *agent.Agent, t *turn) {
 		player:           player,
 		request:          request,
 		conversation:     s.reservations.conversationFor(s.life.ctx, t),
+		foldedBefore:     s.budget.folded,
 		reservedTokens:   reserved,
 		mayBeBranchPoint: s.budget.running == 1 && len(s.forest.turns) > 1 && len(t.choices) == 1,
 	}
@@ -99,6 +106,9 @@ func (s *scheduler) getReply(ctx context.Context, g generation) (*agent.Taken, [
 			return nil, nil, err
 		}
 	}
+	if g.turn.shown != nil && !g.turn.continuesReply() {
+		return s.foldedReply(ctx, g)
+	}
 	return s.sampler.reply(ctx, g)
 }
 
@@ -114,7 +124,10 @@ func (s *scheduler) endGeneration(g generation) {
 // session.
 func (s *scheduler) withdraw(ctx context.Context, t *turn) {
 	s.forest.removeTurn(t)
+	refused, isRefused := errors.AsType[refusedPrompt](t.err)
 	switch {
+	case errors.Is(t.err, errFoldEnded):
+		t.err = errSessionOver
 	case ctx.Err() != nil:
 		// The session has ended, so nothing has failed. For example, a known agent
 		// exits while a subagent waits for a reply. The row of that subagent is then marked as unfinished.
@@ -123,6 +136,8 @@ func (s *scheduler) withdraw(ctx context.Context, t *turn) {
 		if t.anchor != nil {
 			t.anchor.nextCancelled = true
 		}
+	case isRefused:
+		t.err = s.recordRefusal(t, refused.error)
 	case errors.Is(t.err, agent.ErrNoTokens):
 		t.answerEmpty()
 	case errors.Is(t.err, policy.ErrContextFull):
@@ -139,6 +154,7 @@ func (s *scheduler) withdraw(ctx context.Context, t *turn) {
 // because the next request may follow at once.
 func (s *scheduler) commit(t *turn, taken *agent.Taken, tokens []wire.Token) {
 	s.forest.addReply(t, taken)
+	t.showReply()
 	s.budget.spend(spentTokens(taken))
 	if !t.isReplayed() && s.expansion.Step != nil {
 		s.expansion.Step([]*rollout.Turn{taken.Turn})

@@ -64,7 +64,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 		return
 	}
 	if route.Kind == wire.CountTokens {
-		s.serveTokenCount(w, req)
+		s.serveTokenCount(r.Context(), w, req)
 		return
 	}
 	s.noteModelName(req.Model)
@@ -111,7 +111,7 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 
 // deliver waits for the replies of a request's turns, and sends them or a refusal.
 func (s *Session) deliver(ctx context.Context, w http.ResponseWriter, answer *wire.Answer, choices []*turn) delivery {
-	answer.Expect(choices[0].id, choices[0].prompt.Tokens.Len())
+	answer.Expect(choices[0].id, choices[0].expectedTokens)
 	var replies []wire.Reply
 	for _, t := range choices {
 		select {
@@ -198,14 +198,13 @@ func readInTime(ctx context.Context, w http.ResponseWriter, r *http.Request, lim
 	return body, err
 }
 
-// serveTokenCount answers a request for a count of tokens with the length of its prompt, which is rendered as a new
-// conversation.
-func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
+// serveTokenCount answers a request for a count of tokens with the length of its prompt.
+func (s *Session) serveTokenCount(ctx context.Context, w http.ResponseWriter, req *wire.Request) {
 	if err := s.prepare(req); err != nil {
 		req.API.WriteError(w, s.scheduler.refuse(err))
 		return
 	}
-	tokens, err := s.model.countTokens(req)
+	tokens, err := s.scheduler.countTokens(ctx, req)
 	if isPolicyFailure(err) {
 		s.life.fail(err)
 	}

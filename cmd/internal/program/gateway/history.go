@@ -14,6 +14,17 @@ import (
 // newTurn returns the turn of a request, still without its prompt. The forest has the history up to the node known.
 // Only [forest.addMessages] adds the later messages, so a request that is refused before that call leaves none.
 func (f *forest) newTurn(req *wire.Request, messages []wire.Message, known *node) (*turn, error) {
+	t, err := f.unlinkedTurn(req, messages, known)
+	if err != nil {
+		return nil, err
+	}
+	f.link(t, messages)
+	f.model.linkPrefill(t)
+	return t, nil
+}
+
+// unlinkedTurn is [forest.newTurn] without a change of the earlier turns.
+func (f *forest) unlinkedTurn(req *wire.Request, messages []wire.Message, known *node) (*turn, error) {
 	t := &turn{req: *req, lastMessage: known, outcome: outcomeFirst}
 	t.req.Messages = nil
 	if req.CanBeContinued() {
@@ -34,8 +45,6 @@ func (f *forest) newTurn(req *wire.Request, messages []wire.Message, known *node
 	for i := known.depth(); i < len(messages); i++ {
 		t.lastMessage = f.newNode(t.lastMessage, messages[:i+1])
 	}
-	f.link(t, messages)
-	f.model.linkPrefill(t)
 	return t, nil
 }
 

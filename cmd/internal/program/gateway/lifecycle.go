@@ -42,6 +42,8 @@ type stopCauses struct {
 	err error
 	// limit says that a limit of turns or tokens, or a sampled picture token, has ended the session.
 	limit rollout.StopReason
+	// limitFailure explains the limit if a fold has failed.
+	limitFailure *rollout.Failure
 	// scoredRefusal is the last refusal that the model's own tokens have caused, such as a prompt that is too long.
 	// It is nil again once a later request has got a turn.
 	scoredRefusal *rollout.Failure
@@ -78,10 +80,14 @@ func (l *lifecycle) close() {
 }
 
 // stopAt ends the session at a limit. The rollout is still scored.
-func (l *lifecycle) stopAt(limit rollout.StopReason) {
+func (l *lifecycle) stopAt(limit rollout.StopReason) { l.stopFor(limit, nil) }
+
+// stopFor is [lifecycle.stopAt] with an explanation, which may be nil.
+func (l *lifecycle) stopFor(limit rollout.StopReason, why *rollout.Failure) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.causes.limit = limit
+	l.causes.limitFailure = why
 	l.cancel()
 }
 
@@ -199,7 +205,7 @@ func (l *lifecycle) endError() error {
 func (c stopCauses) stopReason(programStop rollout.StopReason, programFailure *rollout.Failure) (rollout.StopReason, *rollout.Failure) {
 	// A program often crashes when its request is refused at the end of the budget. The budget is the reason.
 	if c.limit != "" {
-		return c.limit, nil
+		return c.limit, c.limitFailure
 	}
 	// A program also crashes when its last prompt was too long, or the chat template refused a reply in it. But a
 	// program that ran on until its time was up did not end because of the refusal.

@@ -62,6 +62,9 @@ type Model struct {
 	toolAgentErr         error
 	// plainAgent samples the replies to requests of the Completions API.
 	plainAgent *agent.Agent
+	// folder is nil without a context manager. limitsTokens says that the job limits the tokens of a rollout.
+	folder       *folder
+	limitsTokens bool
 	// parser reads the replies of toolAgent, and is nil without that agent. givenParser is the parser that the job
 	// names, or nil.
 	parser, givenParser parser.Parser
@@ -97,6 +100,13 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
+	folder, err := newFolder(c)
+	if err != nil {
+		return nil, err
+	}
+	if folder != nil && folder.ChoosesReplyLimit() {
+		c.MaxTokens = folder.Room(0) // the manager may have lowered it
+	}
 	c.Env = noEnv{}
 	c.Context = nil
 	c.RowTools = false
@@ -107,6 +117,8 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	}
 	m := &Model{
 		textAgent:              textAgent,
+		folder:                 folder,
+		limitsTokens:           c.MaxRolloutTokens > 0,
 		givenParser:            c.Parser,
 		uniqueCallIDs:          c.UniqueCallIDs,
 		pictureProof:           new(pictureProof),

@@ -119,7 +119,7 @@ func (m *Model) continueReply(t *turn) error {
 	keptText := written[:endOfFirst(ends, kept)]
 	added := m.encodeAfter(keptText[endOfFirst(ends, max(0, kept-1)):], want[len(keptText):])
 
-	t.prompt.Covers = t.lastMessage.depth()
+	t.prompt.Covers = t.promptEnd().depth()
 	t.addOpening(encodedOpening{earlier.Turn.Context.Truncate(start + kept).Append(added...), start, earlier.changesHeader})
 	return nil
 }

@@ -79,8 +79,25 @@ func (m *Model) render(t *turn) error {
 	if err := m.renderHistory(t, history, covered); err != nil {
 		return err
 	}
-	// A prompt that fills the context length leaves no place for a reply. Without exact tokens, the gateway's count can
-	// differ from the server's, so the server decides.
+	return m.checkRoom(t)
+}
+
+// renderUnfolded sets the prompt that a turn has if the context manager changes nothing. That may be too long, unless
+// there is no turn that a fold could replace.
+func (m *Model) renderUnfolded(t *turn) error {
+	history, covered := t.promptHistory()
+	if t.base == nil && len(splitAtReplies(t.added)) == 1 || t.continuesReply() {
+		if tokens, over := m.oversized(t.withPrefill(history[covered:]), nil); over {
+			return wire.TooLong(tokens, m.abilities.Window)
+		}
+	}
+	return m.renderHistory(t, history, covered)
+}
+
+// checkRoom returns an error if the prompt of a turn fills the context length. Without exact tokens, the gateway's count
+// can differ from the server's, so the server decides.
+func (m *Model) checkRoom(t *turn) error {
+	window := m.abilities.Window
 	if m.abilities.ExactTokens && window > 0 && t.prompt.Tokens.Len() >= window {
 		return wire.TooLong(t.prompt.Tokens.Len()+1, window)
 	}
@@ -116,15 +133,16 @@ func (t *turn) withPrefill(messages []rollout.Message) []rollout.Message {
 // promptHistory returns the messages that a turn's prompt shows. covered says how many of them the token ids of the
 // anchor hold already.
 func (t *turn) promptHistory() (history []rollout.Message, covered int) {
-	history = t.lastMessage.modelHistory.AppendTo(nil)
-	for n := t.lastMessage; n != nil; n = n.parent {
+	end := t.promptEnd()
+	history = end.modelHistory.AppendTo(nil)
+	for n := end; n != nil; n = n.parent {
 		// Sampled ids fit only behind the header that they were sampled behind. A reply with enable_thinking: false
 		// has no "</think>", so it must not be put behind "<think>".
 		if source := n.source; source != nil && (!source.canBeContinuedBy(t) || source.changesHeader) {
 			history[n.depth()-1].Sampled = nil
 		}
 	}
-	if anchor := t.lastMessage.anchor; anchor != nil {
+	if anchor := end.anchor; anchor != nil {
 		covered = anchor.depth()
 	}
 	return t.addFormatNotes(history, covered)
@@ -152,7 +170,7 @@ func (m *Model) renderHistory(t *turn, history []rollout.Message, covered int) (
 // continuePrompt appends the messages behind the anchor of t to its ids. Without an anchor, it renders the whole history.
 func (m *Model) continuePrompt(t *turn, history []rollout.Message, covered int) (policy.Prompt, error) {
 	template, tools := t.shaping.variant, t.shaping.shownTools()
-	anchor := t.lastMessage.anchor
+	anchor := t.promptEnd().anchor
 	if anchor == nil || template.Continue == nil {
 		return template.Prepare(history, tools)
 	}

@@ -33,7 +33,7 @@ func (m *Model) promptRefusal(t *turn, err error) *wire.Error {
 		return wire.Unsupported(name, "the prompt does not fit the window, and focus does not shorten it: let the program compact")
 	}
 	_, isTemplate := errors.AsType[*policy.TemplateError](err)
-	if isTemplate && m.repliesBreakTemplate(t.lastMessage.modelHistory.AppendTo(nil), t.req.Tools) {
+	if isTemplate && m.repliesBreakTemplate(t.promptEnd().modelHistory.AppendTo(nil), t.req.Tools) {
 		return wire.Errorf(wire.BadReply, "%v", err)
 	}
 	return refusal

@@ -41,6 +41,11 @@ type scheduler struct {
 	held []*turn
 	// refusedPrompts becomes [Record.Refused]. It is nil unless the rollout may have branches.
 	refusedPrompts map[string]*wire.Error
+	// views has all views by their keys, and folded has each request that has asked for one. missedCounts says for
+	// the view of each count of tokens whether the program has given that count up.
+	views        map[string]*view
+	folded       []*turn
+	missedCounts map[string]bool
 }
 
 // newScheduler returns the scheduler of a session. workspace may be nil, and past is empty unless the rollout is a branch.
@@ -57,6 +62,11 @@ func newScheduler(m *Model, x *agent.Expansion, life *lifecycle, counts *counter
 		replayer:  newReplayer(life.playerCtx, m.volatile, past),
 	}
 	s.openedTime = time.Now()
+	if m.folder != nil {
+		s.views = map[string]*view{}
+		s.missedCounts = map[string]bool{}
+		s.budget.oneAtATime = m.limitsTokens
+	}
 	if workspace != nil {
 		s.workspace = newWorkspaceRecorder(life.ctx, workspace, x.Keep)
 		s.refusedPrompts = map[string]*wire.Error{}

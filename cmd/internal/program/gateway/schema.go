@@ -68,8 +68,8 @@ func formatValue(f wire.Format) string {
 // is empty if the prompt that the turn continues has asked for the same format.
 func (t *turn) formatNote() string {
 	before := ""
-	if t.anchor != nil {
-		before = t.anchor.shaping.instruction
+	if earlier := t.continuedTurn(); earlier != nil {
+		before = earlier.shaping.instruction
 	}
 	switch before {
 	case t.shaping.instruction:
@@ -85,12 +85,12 @@ func (t *turn) formatNote() string {
 // number.
 func (t *turn) addFormatNotes(history []rollout.Message, covered int) ([]rollout.Message, int) {
 	// The newest note is added first, so that an inserted message does not move the places of the older notes.
-	for u := t; u != nil; u = u.anchor {
+	for u := t; u != nil; u = u.continuedTurn() {
 		note := u.formatNote()
 		if note == "" {
 			continue
 		}
-		end := u.lastMessage.depth()
+		end := u.promptEnd().depth()
 		if last := &history[end-1]; last.Role != rollout.RoleAssistant {
 			// A user message behind a result would make the template of Qwen3 drop all reasoning, and start a new row.
 			last.Content += "\n\n" + note

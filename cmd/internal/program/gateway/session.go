@@ -200,6 +200,7 @@ func (s *Session) setResults(calls []*otherCall, stop rollout.StopReason, failur
 	s.mu.Lock()
 	builder := rolloutBuilder{model: s.model, expansion: s.expansion, taskPrompt: s.taskPrompt, causes: causes, counts: s.counts.snapshot()}
 	s.mu.Unlock()
+	builder.unanswered = s.scheduler.unansweredTurns()
 	state, log := builder.build(turns, stop, failure)
 	if s.scheduler.workspace != nil {
 		s.record = newRecord(log, calls, refusedPrompts)

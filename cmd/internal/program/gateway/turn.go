@@ -27,6 +27,8 @@ type turn struct {
 	// thread.
 	history []wire.Message
 	prompt  policy.Prompt
+	// expectedTokens is the length of the prompt that a stream announces if it must begin before the reply is there.
+	expectedTokens int
 	// choices has all turns of the request, and choice is the position of this one among them.
 	choices []*turn
 	choice  int
@@ -93,6 +95,7 @@ type turn struct {
 	// request has several choices, it is the first choice.
 	repeatedBy *turn
 
+	folding
 	placement
 }
 
