@@ -28,7 +28,13 @@ func TestProgramRefusesKeysByName(t *testing.T) {
 	require.NoError(t, os.WriteFile(tasks, []byte(`{"prompt": "1+1", "answer": 2}`), 0o600))
 	file := jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, command: [sh]}, reward: exact, policy: tinylm}", tasks))
 	for _, c := range []struct{ set, want string }{
-		{"context=summarize", "context: cannot be used with a program"},
+		{"context={kind: segments, tokens: 8}", "segments and continuation cannot be used"},
+		{"context={kind: append_only, continuation: true}", "segments and continuation cannot be used"},
+		{"context=context_tools", "cannot offer the tool drop_messages"},
+		{"context=[workspace, summarize]", "cannot offer the tool store"},
+		{"context={kind: summarize, trigger: state_counter}", "no environment whose counters"},
+		{"context={kind: prefix_summary, background_tokens: 10}", "background_tokens: cannot be used with a program"},
+		{"agent.max_fold_failures=2", "counts only the folds of `context`"},
 		{"agent.stop=[END]", "agent.stop: cannot be used"},
 		{"agent.final_instruction=now", "agent.final_instruction: cannot be used"},
 		{"tasks.prefill=true", "tasks.prefill: cannot be used"},

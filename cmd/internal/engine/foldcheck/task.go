@@ -19,6 +19,9 @@ func LostTask(s *rollout.State) bool {
 	if len(task) == 0 || s.Rewrites.Len() == 0 {
 		return false
 	}
+	if slices.ContainsFunc(slices.Collect(s.Turns()), isOfProgram) {
+		return programLostTask(s, task)
+	}
 	for version := 1; version <= s.ContextVersion; version++ {
 		conversation, _ := s.Conversation(version)
 		if hasMessage(conversation, task) {
@@ -26,6 +29,19 @@ func LostTask(s *rollout.State) bool {
 		}
 		// Only the first such conversation and the last one are read, because a reader of a long text has a thousand.
 		return !quotes(conversation, task) || !hasMessage(s.Messages, task) && !quotes(s.Messages, task)
+	}
+	return false
+}
+
+func isOfProgram(t *rollout.Turn) bool { return t.Tag == rollout.TagTask && t.Conversation != nil }
+
+// programLostTask is [LostTask] for the last turn of a program's main agent. A program may drop the task itself.
+func programLostTask(s *rollout.State, task []string) bool {
+	for t := range s.Backward() {
+		if t.IsReply() {
+			shown := t.Conversation.Shown
+			return shown.Len() > 0 && hasMessage(t.Conversation.Messages, task) && !hasMessage(shown, task) && !quotes(shown, task)
+		}
 	}
 	return false
 }

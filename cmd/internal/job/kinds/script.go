@@ -201,7 +201,7 @@ func (l replyList) reply(r scriptRequest) (string, bool) {
 		branch = r.seed // a search's own questions belong to no branch
 	}
 	turn, err := strconv.Atoi(r.origin.Place)
-	if err != nil {
+	if err != nil && r.origin.TurnsBefore == 0 {
 		turn = r.earlierReplies() // the requests of an agent program have no fixed order
 	}
 	choices := l[min(r.origin.TurnsBefore+turn, len(l)-1)]

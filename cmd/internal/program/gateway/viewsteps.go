@@ -35,12 +35,21 @@ func (s *scheduler) foldedReply(ctx context.Context, g generation) (taken *agent
 		g.request.Spent = spent + s.budget.folded - g.foldedBefore
 		s.mu.Unlock()
 		if err == nil {
-			taken, tokens, err = s.sampler.reply(ctx, g)
+			taken, tokens, err = s.sampler.reply(withTurnsBefore(ctx, v), g)
 		}
 		if !errors.Is(err, policy.ErrContextFull) {
 			return taken, tokens, err
 		}
 	}
+}
+
+// withTurnsBefore tells the policy how many turns a folded conversation has had. A list of scripted replies could not
+// count them in the prompt.
+func withTurnsBefore(ctx context.Context, v *view) context.Context {
+	if v.state.Compactions == 0 {
+		return ctx
+	}
+	return policy.WithOrigin(ctx, policy.Origin{TurnsBefore: v.state.Len()})
 }
 
 // renderFolded sets the prompt of a turn whose views are made. The error is [policy.ErrContextFull] or a [refusedPrompt].
