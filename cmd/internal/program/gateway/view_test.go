@@ -42,7 +42,7 @@ func (book) Finish(_ context.Context, s env.Session, _ rollout.Action) (env.Sess
 // sequences returns the text of each training sequence.
 func sequences(s rollout.State) (texts []string) {
 	for _, region := range rollout.Regions(s.Turns()) {
-		texts = append(texts, scripted.Decode(region.Tokens().Slice()))
+		texts = append(texts, textOfIDs(region.Tokens().Slice()))
 	}
 	return texts
 }
@@ -51,7 +51,7 @@ func TestAProgramThatAppendsGetsTheRowsOfTheOwnLoop(t *testing.T) {
 	trigger := contexts.PromptTokens{Max: foldAbove}
 	mask, err := contexts.NewMaskObservations(contexts.MaskConfig{Trigger: trigger, Keep: new(1)})
 	require.NoError(t, err)
-	prefix, err := contexts.NewPrefixSummary(contexts.PrefixSummaryConfig{ReserveTokens: 6000, KeepRecentTokens: 500, Instruction: askForNotes})
+	prefix, err := contexts.NewPrefixSummary(contexts.PrefixSummaryConfig{ReserveTokens: 6000, KeepRecentTokens: 500, Instruction: askForNotes, TranscriptTemplate: "{transcript}"})
 	require.NoError(t, err)
 	list, err := contexts.Combine(mask, summarizer(t, contexts.SummarizeConfig{InPlace: true, KeepTurns: 1}))
 	require.NoError(t, err)
@@ -139,7 +139,7 @@ func TestAnEditedHistoryIsFoldedAgainPieceByPiece(t *testing.T) {
 	require.Positive(t, f.Counts["refolds"])
 	var asked string
 	for _, turn := range f.foldTurns()[len(f.foldTurns())-f.Counts["refolds"]:] {
-		asked += scripted.Decode(turn.Prefix().Slice())
+		asked += textOfIDs(turn.Prefix().Slice())
 	}
 	require.Contains(t, asked, "EDITED")
 	require.NotContains(t, asked, page(0))

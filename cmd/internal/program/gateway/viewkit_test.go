@@ -12,6 +12,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	contexts "focus/context"
+	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -23,7 +24,7 @@ const (
 	foldAbove = 2000
 )
 
-func page(n int) string { return fmt.Sprintf("Page %d. %s", n, strings.Repeat("lorem ipsum ", 25)) }
+func page(n int) string { return fmt.Sprintf("Page %d. %s", n, strings.Repeat("lorem ipsum ", 32)) }
 
 // summarizer returns the manager summarize with the limits of these tests.
 func summarizer(t testing.TB, c contexts.SummarizeConfig) contexts.Manager {
@@ -124,4 +125,8 @@ func pages(n int) (texts []string) {
 		texts = append(texts, page(i))
 	}
 	return texts
+}
+
+func textOfIDs(ids []rollout.TokenID) string {
+	return scripted.Call{Prompt: policy.Prompt{Tokens: rollout.Tokens{}.Append(ids...)}}.Text()
 }

@@ -10,7 +10,6 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -25,7 +24,7 @@ func TestRewardsReadTheHistoryAndRowsTheContext(t *testing.T) {
 		if sample.Messages == nil {
 			continue // a fold
 		}
-		text := scripted.Decode(sample.TokenIDs)
+		text := textOfIDs(sample.TokenIDs)
 		messages := gjson.ParseBytes(sample.Messages).Array()
 		require.Len(t, messages, strings.Count(text, "<|im_start|>")-1, "all but the list of tools")
 		for _, m := range messages {
