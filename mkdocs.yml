@@ -46,6 +46,7 @@ nav:
       - reference/go.md
       - reference/commands.md
       - reference/warnings.md
+      - reference/metrics.md
       - reference/glossary.md
       - reference/gradients.md
       - reference/recipes.md

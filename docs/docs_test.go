@@ -97,7 +97,7 @@ func TestReadmeIsShortAndListsEveryGuide(t *testing.T) {
 func written(t *testing.T) []string {
 	t.Helper()
 	return slices.DeleteFunc(files(t, "docs/**/*.md"), func(page string) bool {
-		return page == "docs/reference/keys.md" || page == "docs/reference/templates.md"
+		return page == "docs/reference/keys.md" || page == "docs/reference/metrics.md" || page == "docs/reference/templates.md"
 	})
 }
 

@@ -6,7 +6,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"```\w*\n(.*?)```", re.DOTALL)
-GENERATED_PAGES = {"keys.md", "python.md", "templates.md"}
+GENERATED_PAGES = {"keys.md", "metrics.md", "python.md", "templates.md"}
 GENERATED_LIST = ".ci/generate -->\n"  # the list of warnings.md follows this mark
 UPGRADING = ROOT / "docs/upgrading.md"  # holds the older releases of the changelog, so it grows with each release
 MAX_WRITTEN_WORDS = 54_000

@@ -1,4 +1,4 @@
-# Five alerts for a training that nobody watches. Add this file to `rule_files` of Prometheus.
+# Six alerts for a training that nobody watches. Add this file to `rule_files` of Prometheus.
 # They expect that the scrape job of the coordinator and its workers is named focus.
 groups:
   - name: focus
@@ -10,6 +10,19 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has been down for most of 15 minutes. Read the last error in its log."
+
+      # A target that Prometheus has found by discovery never gets up == 0: its series just end. The first part finds a
+      # coordinator whose workers are still there. A job that has finished looks the same, so silence this alert then.
+      - alert: FocusGone
+        expr: |
+          (
+            group by (job, namespace) (last_over_time({__name__=~"focus_steps_total|focus_rollouts_finished"}[1d]))
+              unless group by (job, namespace) (last_over_time({__name__=~"focus_steps_total|focus_rollouts_finished"}[15m]))
+          )
+            or on (job) absent_over_time(up{job="focus"}[15m])
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has seen no coordinator for 15 minutes. Check whether its pod or its node is gone."
 
       # Both times together must be longer than your slowest step with its checkpoint and evaluation.
       - alert: FocusNoProgress

@@ -49,9 +49,6 @@ func (p *Process) metrics(totals *training.Totals) (all []prometheus.Metric) {
 		progress.InFlight(p.progress, set.add)
 	} else {
 		maps.Copy(set.samples, p.sinceStart())
-		scored := max(0, p.progress.Scored-p.before.Scored)
-		desc := p.desc("reward", "Rewards of rollouts; divide the sum by the count for their mean.")
-		all = append(all, prometheus.MustNewConstSummary(desc, uint64(scored), p.progress.Reward-p.before.Reward, nil))
 	}
 	switch {
 	case totals != nil:
@@ -82,6 +79,9 @@ func (p *Process) metric(key seriesKey, s sample) prometheus.Metric {
 			names = append(names, l.name)
 			values = append(values, l.value)
 		}
+	}
+	if s.kind == counter {
+		s.value = p.rising.Value(key.name, s.value, values...)
 	}
 	desc := p.desc(key.name, s.help, names...)
 	m, err := prometheus.NewConstMetric(desc, s.kind, s.value, values...)
@@ -114,9 +114,7 @@ func (p *Process) sinceStart() map[seriesKey]sample {
 		if s.kind != counter {
 			continue
 		}
-		// A count falls when a group starts again from its first turn, and a sum of seconds can fall by rounding.
-		s.value = max(p.highest[key], s.value-before.samples[key].value)
-		p.highest[key] = s.value
+		s.value -= before.samples[key].value
 		now.samples[key] = s
 	}
 	return now.samples
@@ -139,7 +137,7 @@ func withoutLeftServers(p rundir.Progress) rundir.Progress {
 
 func outages(p rundir.Progress, send progress.Send) {
 	send(gauge, "rollouts_waiting", "Rollouts that wait for a server or service that is gone.", float64(p.Waiting))
-	send(gauge, "outage_seconds", "The longest of these waits so far. The job stops at run.outage_wait.", p.Waited)
+	send(gauge, "outage_seconds", "The longest wait for a server or service that is gone. The job stops at run.outage_wait.", p.Waited)
 }
 
 func dropped(reason string, groups int, send progress.Send) {

@@ -51,13 +51,13 @@ func TestCountersLeaveOutEarlierProcessesAndNeverFall(t *testing.T) {
 	before := tally.Tally{Finished: 100, Scored: 100, Reward: 50, Tokens: 1000, Failures: map[string]int{"raised": 7}}
 	before.Seconds = tally.Account{Rollouts: 100, Mean: rollout.Seconds{Server: 2}}
 	p := begun(before)
-	assert.Subset(t, scrape(t, p), []string{"generated_tokens_total 0", "reward_count 0", "rollouts_finished 100"})
+	assert.Subset(t, scrape(t, p), []string{"generated_tokens_total 0", "reward_positive_total 0", "rollouts_finished 100"})
 
-	now := tally.Tally{Finished: 110, Scored: 108, Reward: 53, Tokens: 1300, Failures: map[string]int{"raised": 9}}
+	now := tally.Tally{Finished: 110, Scored: 108, Reward: 53, Negative: 2, Tokens: 1300, Failures: map[string]int{"raised": 9}}
 	now.Seconds = tally.Account{Rollouts: 110, Mean: rollout.Seconds{Server: 3}}
 	p.Report(rundir.Progress{Tally: now, Dropped: 2, Waiting: 5, Waited: 61, Bound: tally.Bound{By: "run.concurrency", Share: 0.75}})
 	assert.Subset(t, scrape(t, p), []string{
-		"generated_tokens_total 300", "reward_count 8", "reward_sum 3", "rollouts_finished 110", `failures_total{cause="raised"} 2`,
+		"generated_tokens_total 300", "reward_positive_total 5", "reward_negative_total 2", "rollouts_finished 110", `failures_total{cause="raised"} 2`,
 		`rollout_seconds_total{part="server"} 130`, `groups_dropped_total{reason="outage"} 2`, "rollouts_waiting 5", "outage_seconds 61",
 		`bound_ratio{by="run.concurrency"} 0.75`,
 	})

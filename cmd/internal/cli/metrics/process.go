@@ -3,6 +3,7 @@ package metrics
 import (
 	"sync"
 
+	"focus/cmd/internal/cli/metrics/progress"
 	"focus/cmd/internal/cluster"
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
@@ -38,8 +39,7 @@ type Process struct {
 	before   *tally.Tally
 	progress rundir.Progress
 	warnings map[string]int
-	// highest has the last value that each counter of the run has had in a scrape.
-	highest map[seriesKey]float64
+	rising   progress.Rising
 	// causes is [seriesSet].shown.
 	causes map[string]map[string]bool
 }
@@ -48,7 +48,7 @@ type Process struct {
 func New(command string, secrets *secret.Set) *Process {
 	return &Process{
 		command: command, secrets: secrets, state: starting,
-		warnings: map[string]int{}, highest: map[seriesKey]float64{}, causes: map[string]map[string]bool{},
+		warnings: map[string]int{}, causes: map[string]map[string]bool{},
 	}
 }
 

@@ -2,6 +2,7 @@ package view
 
 import (
 	"net/http"
+	"sync"
 
 	"focus/cmd/internal/cli/metrics/progress"
 	"focus/cmd/internal/job/rundir"
@@ -33,29 +34,40 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		files = append(files, f)
 		ids = append(ids, f.RunID)
 	}
-	for i, r := range namesOf(ids) {
-		ofRun := prometheus.Labels{"run": r, "name": files[i].Name}
-		send := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
-			var keys, values []string
-			for i := 0; i+1 < len(labels); i += 2 {
-				keys, values = append(keys, labels[i]), append(values, labels[i+1])
-			}
-			out <- prometheus.MustNewConstMetric(prometheus.NewDesc("focus_"+name, help, keys, ofRun), kind, value, values...)
-		}
-		running := 0.0
-		if rundir.Running(c.runs[i].dir) {
-			running = 1
-		}
-		send(prometheus.GaugeValue, "running", "1 while a process writes the run.", running)
-		last, _, _ := rundir.LastProgress(c.runs[i].dir) // the page of the run shows the error
-		progress.Counts(last, send)
-		progress.Servers(last, send)
-		// Only the viewer has this name, because promtool refuses the word "summary" in it.
-		send(prometheus.CounterValue, "unused_summary_tokens_total", "Tokens of background summaries that no rollout has used.", float64(last.UnusedSummaries.Tokens))
-		// Queries use the series focus_reward_sum, and Prometheus wants such a name only in a summary or a histogram.
-		rewards := prometheus.NewDesc("focus_reward", "Rewards of rollouts; divide the sum by the count for their mean.", nil, ofRun)
-		out <- prometheus.MustNewConstSummary(rewards, uint64(last.Scored), last.Reward, nil)
+	for i, name := range namesOf(ids) {
+		c.runs[i].collect(out, prometheus.Labels{"run": name, "name": files[i].Name})
 	}
+}
+
+// scraped is what the scrapes of a run remember.
+type scraped struct {
+	mu      sync.Mutex
+	elapsed float64
+	rising  progress.Rising
+}
+
+func (r *run) collect(out chan<- prometheus.Metric, ofRun prometheus.Labels) {
+	s := &r.scraped
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last, _, err := rundir.LastProgress(r.dir) // the page of the run shows the error
+	if err == nil {
+		if last.Elapsed < s.elapsed {
+			s.rising = progress.Rising{} // a new run has replaced it, so its counters do begin again
+		}
+		s.elapsed = last.Elapsed
+	}
+	progress.Stored(r.dir, last, func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
+		var keys, values []string
+		for i := 0; i+1 < len(labels); i += 2 {
+			keys = append(keys, labels[i])
+			values = append(values, labels[i+1])
+		}
+		if kind == prometheus.CounterValue {
+			value = s.rising.Value(name, value, values...)
+		}
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("focus_"+name, help, keys, ofRun), kind, value, values...)
+	})
 }
 
 // about returns run.json. Unlike [run.look] it reads no file that grows with the run, unless run.json has no id.

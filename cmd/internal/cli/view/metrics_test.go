@@ -1,6 +1,7 @@
 package view
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,7 +52,7 @@ func TestTheMetricsPassPromtoolAndKeepTheSumOfRewards(t *testing.T) {
 	dir := made(t, viewtest.Run{ID: "0123456789", Name: "sums", Tasks: 1, Size: 1})
 	require.NoError(t, viewtest.Measure(dir, rundir.Progress{
 		Elapsed: 99,
-		Scored:  4, Reward: -2.5, Successes: tally.Successes{Scored: 4},
+		Scored:  4, Reward: -2.5, Negative: 3, Successes: tally.Successes{Scored: 4},
 		Stops:    map[rollout.StopReason]int{rollout.StopAnswered: 4},
 		Failures: map[string]int{"server": 1},
 		Visible:  map[string]int{"tool_raised": 1},
@@ -62,6 +63,28 @@ func TestTheMetricsPassPromtoolAndKeepTheSumOfRewards(t *testing.T) {
 	problems, err := promlint.New(strings.NewReader(metrics)).Lint()
 	require.NoError(t, err)
 	assert.Empty(t, problems)
-	assert.Contains(t, metrics, `focus_reward_sum{name="sums",run="01234567"} -2.5`+"\n")
-	assert.Contains(t, metrics, `focus_reward_count{name="sums",run="01234567"} 4`+"\n")
+	assert.Contains(t, metrics, `focus_reward_positive_total{name="sums",run="01234567"} 0.5`+"\n")
+	assert.Contains(t, metrics, `focus_reward_negative_total{name="sums",run="01234567"} 3`+"\n")
+}
+
+func TestCountersFallOnlyForANewRun(t *testing.T) {
+	dir := made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1})
+	s := unread(t, dir)
+	for _, c := range []struct {
+		name                     string
+		elapsed                  float64
+		tokens, requests         int
+		wantTokens, wantRequests int
+	}{
+		{"the first scrape", 100, 50, 9, 50, 9},
+		{"the run is resumed", 101, 40, 0, 50, 9},
+		{"it goes on", 102, 60, 2, 60, 11},
+		{"it is replaced", 1, 5, 1, 5, 1},
+	} {
+		servers := []model.Server{{URL: "s", Requests: c.requests}}
+		require.NoError(t, viewtest.Measure(dir, rundir.Progress{Elapsed: c.elapsed, Tokens: c.tokens, Servers: servers}))
+		_, metrics := get(t, s, "/metrics")
+		assert.Regexp(t, fmt.Sprintf(`focus_generated_tokens_total{.*} %d\n`, c.wantTokens), metrics, c.name)
+		assert.Regexp(t, fmt.Sprintf(`focus_server_requests_total{.*} %d\n`, c.wantRequests), metrics, c.name)
+	}
 }

@@ -29,6 +29,8 @@ type run struct {
 	called string
 	tok    func(sha256 string) Tokenizer
 
+	scraped scraped
+
 	mu sync.Mutex
 	// looked is the time of the last look, and now what it found.
 	looked time.Time

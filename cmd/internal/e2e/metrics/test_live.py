@@ -40,7 +40,7 @@ def score(prompt, response):
         raise ValueError(str(prompt))
     while os.path.exists("hold"):
         time.sleep(0.05)
-    return len(response) % 2
+    return len(response) % 2 - 0.75
 """
 SLOW_EXIT = """
 import atexit
@@ -139,6 +139,7 @@ class LiveTest(unittest.TestCase):
                 steps.append(job.batch(groups=4).metrics)
                 job.update_weights(MODEL, step + 1)
             job.evaluate(count=1, rollouts=1)  # it must not want the port too
+            self.scrape_when(address, "reward_negative_total")
             training = self.scrape_when(address, "warnings")
         self.assertEqual(from_pod(address, "/healthz")[0], 0)
         self.assertEqual(value(training, "steps_total"), 3)

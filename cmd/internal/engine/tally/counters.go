@@ -173,7 +173,7 @@ func (c *Counters) Reward(s rollout.State, solvedAbove float64) {
 	c.t.countHack(s)
 	if v, ok := c.countFailures(s); ok {
 		c.t.Scored++
-		c.t.Reward += v
+		c.t.addReward(v)
 		if s.Stop == rollout.StopLot {
 			// Nobody knows how it would have ended, whatever its turns have earned.
 			c.t.Successes.add(Successes{Above: solvedAbove, Scored: 1})

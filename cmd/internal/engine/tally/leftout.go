@@ -46,7 +46,7 @@ func (c *Counters) ForStopped(s rollout.State, estimated, paths, solvedAbove flo
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	reward, _ := s.Reward()
-	c.t.Reward += estimated - reward
+	c.t.addReward(estimated - reward)
 	if s.Stop == rollout.StopLot {
 		return
 	}

@@ -25,6 +25,8 @@ type Tally struct {
 	Scored int     `json:"scored"`
 	Solved int     `json:"solved"`
 	Reward float64 `json:"reward_sum"`
+	// Negative is what the rewards below 0 have taken from Reward. So it never falls, and nor does the sum of the two.
+	Negative float64 `json:"negative_reward_sum,omitempty"`
 	// Successes is what people are shown. Solved remains for the readers of JSON.
 	Successes Successes `json:"successes,omitzero"`
 	// Hinted and Probes count the hinted rollouts and the probes with a reward. Scored leaves them out.
@@ -141,10 +143,16 @@ type Tally struct {
 // InvalidCall is what the model was told about a call that has helped to use up a limit.
 type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken, Malformed, Notes, Uncounted, InvalidCall string }
 
+func (t *Tally) addReward(reward float64) {
+	t.Reward += reward
+	t.Negative += max(0, -reward)
+}
+
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
 	t.Finished, t.Failed = t.Finished+o.Finished, t.Failed+o.Failed
 	t.Scored, t.Solved, t.Reward = t.Scored+o.Scored, t.Solved+o.Solved, t.Reward+o.Reward
+	t.Negative += o.Negative
 	t.Turns, t.TaskTurns, t.ToolCalls = t.Turns+o.Turns, t.TaskTurns+o.TaskTurns, t.ToolCalls+o.ToolCalls
 	t.Tokens, t.PromptTokens = t.Tokens+o.Tokens, t.PromptTokens+o.PromptTokens
 	t.Calls, t.Unread, t.Retries = t.Calls+o.Calls, t.Unread+o.Unread, t.Retries+o.Retries

@@ -23,6 +23,8 @@ func Counts(p rundir.Progress, send Send) {
 	InFlight(p, send)
 	send(counter, "rollouts_failed_total", "Rollouts that ended with a failure of the infrastructure.", float64(p.Failed))
 	send(counter, "rollouts_scored_total", "Rollouts with a reward.", float64(p.Scored))
+	send(counter, "reward_positive_total", "Sum of the rewards above 0.", p.Reward+p.Negative)
+	send(counter, "reward_negative_total", "Sum of the rewards below 0, without its sign.", p.Negative)
 	send(counter, "rollouts_solved_total", "Rollouts with a reward above 0.", float64(p.Solved))
 	if p.Successes.Scored == p.Scored {
 		send(counter, "rollouts_succeeded_total", "Rollouts with a reward above search.solved_above.", p.Successes.Sum())
@@ -55,6 +57,20 @@ func Counts(p rundir.Progress, send Send) {
 	for cause, n := range p.Visible {
 		send(counter, "mistakes_total", "Mistakes of the model that it got a message about, by their cause.", float64(n), "cause", cause)
 	}
+}
+
+// Stored sends all that the viewer serves for the run in a folder.
+func Stored(dir string, p rundir.Progress, send Send) {
+	running := 0.0
+	if rundir.Running(dir) {
+		running = 1
+	}
+	send(gauge, "running", "1 while a process writes the run.", running)
+	p.Negative = max(p.Negative, -p.Reward) // the runs of older releases have only the sum
+	Counts(p, send)
+	Servers(p, send)
+	// Only the viewer has this name, because promtool refuses the word "summary" in it.
+	send(counter, "unused_summary_tokens_total", "Tokens of background summaries that no rollout has used.", float64(p.UnusedSummaries.Tokens))
 }
 
 // InFlight sends the number of running rollouts, which a worker has too.
