@@ -96,6 +96,9 @@ func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*e
 	if err != nil {
 		return nil, err
 	}
+	if len(run.Manifest.Shards) == 0 {
+		return nil, withoutShards(run)
+	}
 	if o.model != "" && !o.steps {
 		return nil, errors.New("--tokenizer: only --steps needs it: leave it out")
 	}
@@ -120,6 +123,17 @@ func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*e
 	}
 	chosen.Tools, err = o.missingTools(c.Context(), r, run)
 	return chosen, err
+}
+
+// withoutShards says why a run has nothing to export.
+func withoutShards(run *dataset.Run) error {
+	switch {
+	case rundir.Running(run.Dir):
+		return fmt.Errorf("%s has no rollout yet: wait until its job has written the first", run.Dir)
+	case run.Manifest.State == dataset.StateComplete:
+		return fmt.Errorf("%s has no rollout. focus inspect %[1]s shows the run", run.Dir)
+	}
+	return fmt.Errorf("%s has no rollout, because its job ended before it had written one. Resume the job first", run.Dir)
 }
 
 // remarks returns the lines that follow the counts.

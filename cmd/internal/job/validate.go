@@ -3,6 +3,7 @@ package job
 import (
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 
@@ -14,6 +15,8 @@ import (
 const (
 	maxConcurrency = 200_000
 	maxTasks       = 50_000_000
+	// maxFileMiB is the largest size whose bytes still fit into an int.
+	maxFileMiB = math.MaxInt >> 20
 )
 
 // Validate reports every value that is not allowed, with its key.
@@ -86,6 +89,11 @@ func (c Config) checkNotTooLarge() error {
 	var errs []error
 	if c.Run.Concurrency > maxConcurrency {
 		errs = append(errs, fmt.Errorf("run.concurrency: %d is more than %d", c.Run.Concurrency, maxConcurrency))
+	}
+	for _, size := range []intKey{{"output.batch_mib", c.Output.BatchMiB}, {"output.shard_mib", c.Output.ShardMiB}} {
+		if size.value > maxFileMiB {
+			errs = append(errs, fmt.Errorf("%s: %d is more than %d: lower it, or remove the key", size.key, size.value, maxFileMiB))
+		}
 	}
 	if c.Tasks.Epochs > maxTasks {
 		errs = append(errs, fmt.Errorf("tasks.epochs: %d is more than %d", c.Tasks.Epochs, maxTasks))

@@ -175,6 +175,7 @@ func TestExportOfOlderFormats(t *testing.T) {
 func TestExportIsRefusedAndKeepsTheOldFile(t *testing.T) {
 	const v1, v3 = releasedRuns + "/v1", releasedRuns + "/v3"
 	out := textFile(t, "sft.jsonl", "old")
+	killed := filepath.Dir(textFile(t, "manifest.json", `{"format": 6, "run_id": "r", "state": "open", "shards": []}`))
 	for _, tc := range []struct {
 		want string
 		args []string
@@ -182,6 +183,7 @@ func TestExportIsRefusedAndKeepsTheOldFile(t *testing.T) {
 		{"must end with .jsonl or .parquet", []string{v3, "--out", "sft.csv"}},
 		{"--per-task: -1", []string{v3, "--per-task", "-1"}},
 		{"reward", []string{v3, "--reward", "high"}},
+		{"ended before it had written one", []string{killed}},
 		{"because none matches", []string{v3, "--source", "nowhere"}},
 		{"releases before 0.5.0", []string{releasedRuns + "/0.2.0/tree-folds/run", "--notes", "--keep-truncated"}},
 		{"has its own tools", []string{v3, "--tools", out}},
