@@ -2,6 +2,8 @@ package dataset
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -57,4 +59,34 @@ func BenchmarkShortRows(b *testing.B) {
 			require.Empty(b, report.Problems)
 		}
 	})
+}
+
+// BenchmarkSeal measures what a trainer's checkpoint costs in a run that has had so many already.
+func BenchmarkSeal(b *testing.B) {
+	for _, age := range []int{100, 1000, 10_000} {
+		b.Run(fmt.Sprint(age), func(b *testing.B) {
+			w, err := Create(Config{Dir: b.TempDir(), Metadata: metadata(), ForgetTrees: true})
+			require.NoError(b, err)
+			rows := build(b, simple("a"))
+			step := func() {
+				require.NoError(b, w.Write(rows))
+				require.NoError(b, w.Seal())
+			}
+			step()
+			for pair := 1; pair < age; pair++ {
+				for _, s := range w.manifest.Shards[:2] {
+					t, _, _ := s.parse()
+					first := filepath.Join(w.cfg.Dir, s.Name)
+					s.Name = nameShard(t, pair)
+					require.NoError(b, os.Link(first, filepath.Join(w.cfg.Dir, s.Name)))
+					w.manifest.Shards = append(w.manifest.Shards, s)
+				}
+			}
+			step()
+			for b.Loop() {
+				step()
+			}
+			require.NoError(b, w.Close())
+		})
+	}
 }

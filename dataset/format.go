@@ -2,7 +2,7 @@ package dataset
 
 import "focus/rollout"
 
-// FormatVersion is the format of a new run, unless it stores large values once; see [LargeColumns.Format].
+// FormatVersion is the format of a new run, unless it repeats large values; see [LargeColumns.Format].
 // Readers accept these formats:
 //
 //	1  the first
@@ -13,14 +13,14 @@ import "focus/rollout"
 //	   digest covers every byte of a list
 //	5  samples, nodes and messages have pictures
 //	6  like 5, and the task in info can have references to large values
-const FormatVersion = 5
+const FormatVersion = 6
 
 const (
 	oldestFormat = 1
 	// firstOnce is the first format that stores large values once.
 	firstOnce = 6
-	// newestFormat is FormatVersion with large values that are stored once.
-	newestFormat = FormatVersion + 1
+	// repeatingFormat is FormatVersion with large values in each row. No older format is written.
+	repeatingFormat = FormatVersion - 1
 )
 
 // since has the first format of each column that the oldest format does not
@@ -37,7 +37,7 @@ var since = map[string]int{
 // stores them once. A resumed run has nothing but its number to tell which it began with.
 //
 // The columns of a released format never change, nor do the fields of their structs, because its readers would call
-// the files damaged. So the next column raises [FormatVersion] by 2, and has that number in since. Further columns join
+// the files damaged. So the next column raises [FormatVersion] by 2, and has the odd number in since. Further columns join
 // it until it is released. The Python package lists the formats that it reads in _FORMATS of run.py.
 func storageOf(format int) LargeColumns {
 	if format >= firstOnce && format%2 == 0 {
@@ -47,4 +47,4 @@ func storageOf(format int) LargeColumns {
 }
 
 // readable reports whether this package can read a format.
-func readable(format int) bool { return format >= oldestFormat && format <= newestFormat }
+func readable(format int) bool { return format >= oldestFormat && format <= FormatVersion }

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const formatRule = "a released format never changes: a new column raises FormatVersion by 2 and has that number in since, " +
+const formatRule = "a released format never changes: a new column raises FormatVersion by 2 and has the odd number in since, " +
 	"and a struct gets no new field. See storageOf"
 
 // The releases wrote the runs in cmd/testdata themselves, so -update cannot make them agree with a changed schema.
@@ -38,7 +38,7 @@ func TestStoredFormatsKeepTheirColumns(t *testing.T) {
 			}
 		}
 	}
-	for format := oldestFormat; format <= FormatVersion; format++ {
+	for format := oldestFormat; format <= repeatingFormat; format++ {
 		require.True(t, seen[format], "no stored run has format %d: run TestGoldenRun with -update", format)
 	}
 }
@@ -71,7 +71,7 @@ func TestFormatsComeInPairs(t *testing.T) {
 func TestTheManualHasEachFormat(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/formats.md")
 	require.NoError(t, err)
-	wanted := []string{fmt.Sprintf("focus reads formats %d to %d. It writes new runs in %d, or in %[2]d ", oldestFormat, newestFormat, FormatVersion)}
+	wanted := []string{fmt.Sprintf("focus reads formats %d to %d. It writes new runs in %d, or in %d ", oldestFormat, FormatVersion, FormatVersion, repeatingFormat)}
 	for _, column := range slices.Sorted(maps.Keys(since)) {
 		wanted = append(wanted, fmt.Sprintf(`(?m)^\| %d \|.*\x60%s\x60`, since[column], column))
 	}

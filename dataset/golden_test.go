@@ -16,9 +16,9 @@ import (
 
 var update = flag.Bool("update", false, "write the golden run of this format version")
 
-// goldenDir has a run in the current format. A new format gets its own folder,
+// goldenDir has a run in the first of the two current formats. A new pair of formats gets its own folder,
 // and this one stays.
-var goldenDir = fmt.Sprintf("testdata/v%d", FormatVersion)
+var goldenDir = fmt.Sprintf("testdata/v%d", repeatingFormat)
 
 // The rows of a fixed group give exactly the bytes of the golden files, and
 // these verify.
@@ -28,7 +28,7 @@ func TestGoldenRun(t *testing.T) {
 		dir = goldenDir
 		require.NoError(t, os.RemoveAll(dir))
 	}
-	write(t, config(t, dir), append(goldenGroups(), withArrays("g"), withPictures(t, "h"))...)
+	write(t, configWith(t, dir, largeRepeated), append(goldenGroups(), withArrays("g"), withPictures(t, "h"))...)
 	require.Equal(t, shardFiles(t, goldenDir), shardFiles(t, dir))
 	want, err := os.ReadFile(filepath.Join(goldenDir, ManifestName))
 	require.NoError(t, err)
@@ -112,7 +112,7 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 }
 
 func TestNothingIsAddedToARunOfAnOlderFormat(t *testing.T) {
-	for format := oldestFormat; format < FormatVersion; format++ {
+	for format := oldestFormat; format < repeatingFormat; format++ {
 		old, dir := fmt.Sprintf("testdata/v%d", format), t.TempDir()
 		require.NoError(t, os.CopyFS(dir, os.DirFS(old)))
 		_, err := Resume(config(t, dir))

@@ -9,10 +9,10 @@ import (
 )
 
 // LargeColumns says how a run stores the large values of a task: its ground truth and each of its columns, from 4 KiB
-// of JSON. It is "repeat", which is also the meaning of "", or "once".
+// of JSON. It is "once" or "repeat". With "", a new run has "once", and a resumed one keeps its way.
 //
-// With "repeat", each row has these values in its column `info`. With "once", each value is a file in the folder
-// columns/, named by its hash, and the format is one higher. A [Run] gives whole tasks in both cases.
+// With "once", each value is a file in the folder columns/, named by its hash. With "repeat", each row has these
+// values in its column `info`, and the format is one lower. A [Run] gives whole tasks in both cases.
 type LargeColumns string
 
 const (
@@ -30,8 +30,8 @@ func (l LargeColumns) Validate() error {
 
 // Format returns the format version of a new run with this setting.
 func (l LargeColumns) Format() int {
-	if l == largeOnce {
-		return newestFormat
+	if l == largeRepeated {
+		return repeatingFormat
 	}
 	return FormatVersion
 }
@@ -43,7 +43,7 @@ func (m Manifest) LargeColumns() LargeColumns { return storageOf(m.Format) }
 // a value that is stored once by its hash, so it would depend on the moment of the change.
 func (l LargeColumns) checkResumed(m Manifest) error {
 	began := m.LargeColumns()
-	if (began == largeOnce) == (l == largeOnce) {
+	if l == began {
 		return nil
 	}
 	return fmt.Errorf("the run has begun with output.large_columns: %s, which cannot change: set that, or start a new run", began)

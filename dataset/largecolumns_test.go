@@ -37,7 +37,7 @@ func configWith(t testing.TB, dir string, l LargeColumns) Config {
 }
 
 func TestLargeValuesAreReadAsTheyWereGiven(t *testing.T) {
-	for mode, copies := range map[LargeColumns]int{"": 4, "repeat": 4, "once": 0} {
+	for mode, copies := range map[LargeColumns]int{"": 0, "repeat": 4, "once": 0} {
 		dir := t.TempDir()
 		write(t, configWith(t, dir, mode), withDocument("a"), simple("b"), withDocument("c"))
 		require.Equal(t, mode.Format(), proved(t, dir).Format)
@@ -54,7 +54,7 @@ func TestLargeValuesAreReadAsTheyWereGiven(t *testing.T) {
 // Rows that were built have no shared task, so the digest encodes the info of each as a whole.
 func TestRepeatedValuesKeepTheirDigest(t *testing.T) {
 	dir := t.TempDir()
-	write(t, config(t, dir), withDocument("a"))
+	write(t, configWith(t, dir, "repeat"), withDocument("a"))
 	rows := build(t, withDocument("a"))
 	want := digest{format: FormatVersion}
 	for _, s := range rows.Samples {
@@ -111,15 +111,16 @@ func TestADamagedLargeValueIsReported(t *testing.T) {
 }
 
 func TestAResumedRunKeepsItsWayToStoreLargeValues(t *testing.T) {
-	for began, other := range map[LargeColumns]LargeColumns{"once": "", "repeat": "once"} {
+	for began, other := range map[LargeColumns]LargeColumns{"once": "repeat", "repeat": "once"} {
 		whole, dir := t.TempDir(), t.TempDir()
 		write(t, configWith(t, whole, began), withDocument("a"), withDocument("b"))
 		write(t, configWith(t, dir, other))
 		unfinished := filepath.Join(dir, "columns", "tmp-1")
 		require.NoError(t, os.MkdirAll(filepath.Dir(unfinished), 0o700))
 		require.NoError(t, os.WriteFile(unfinished, nil, 0o600))
-		for _, name := range []string{"a", "b"} { // a run without shards may still change
-			w, err := Resume(configWith(t, dir, began))
+		for i, name := range []string{"a", "b"} {
+			// A run without shards may still change. After that, it needs no setting.
+			w, err := Resume(configWith(t, dir, []LargeColumns{began, ""}[i]))
 			require.NoError(t, err)
 			require.NoError(t, w.Write(build(t, withDocument(name))))
 			require.NoError(t, w.Close())

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"focus/rollout"
@@ -89,7 +90,7 @@ func parseManifest(data []byte) (Manifest, error) {
 	// The format comes first, because a newer one can have fields that are unknown here.
 	var head struct{ Format int }
 	if json.Unmarshal(data, &head) == nil && !readable(head.Format) {
-		return Manifest{}, fmt.Errorf("it has format %d, and this focus reads %d to %d: use the focus that wrote it", head.Format, oldestFormat, newestFormat)
+		return Manifest{}, fmt.Errorf("it has format %d, and this focus reads %d to %d: use the focus that wrote it", head.Format, oldestFormat, FormatVersion)
 	}
 	var m Manifest
 	dec := json.NewDecoder(bytes.NewReader(data))
@@ -125,13 +126,36 @@ func parseManifest(data []byte) (Manifest, error) {
 	return m, nil
 }
 
-func (m Manifest) write(fs FS, dir string) error {
+// writeManifest replaces the file of the manifest. A training can seal at each of its steps, so the entry of a shard is
+// encoded only once.
+func (w *Writer) writeManifest() error {
+	const list, indent = "\n  \"shards\": [", "    "
+	m := w.manifest
 	m.Finished = m.State != StateOpen
-	data, err := json.MarshalIndent(m, "", "  ")
+	m.Shards = []Shard{}
+	frame, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode manifest: %w", err)
 	}
-	return replaceFile(fs, filepath.Join(dir, ManifestName), append(data, '\n'))
+	head, tail, _ := bytes.Cut(frame, []byte(list))
+	parts := [][]byte{head, []byte(list)}
+	for _, s := range w.manifest.Shards {
+		entry, known := w.entries[s.Name]
+		if !known {
+			text, err := json.MarshalIndent(s, indent, "  ")
+			if err != nil {
+				return fmt.Errorf("encode manifest: %w", err)
+			}
+			entry = append([]byte(",\n"+indent), text...)
+			w.entries[s.Name] = entry
+		}
+		parts = append(parts, entry)
+	}
+	if len(w.manifest.Shards) > 0 {
+		parts[2] = parts[2][len(","):]
+		parts = append(parts, []byte("\n  "))
+	}
+	return replaceFile(w.cfg.FS, filepath.Join(w.cfg.Dir, ManifestName), slices.Concat(append(parts, tail, []byte("\n"))...))
 }
 
 // next returns the number of the next shards.

@@ -1,7 +1,10 @@
 package dataset
 
 import (
+	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,8 +40,8 @@ func TestParseManifest(t *testing.T) {
 }
 
 func TestManifestOfAnotherFormat(t *testing.T) {
-	_, err := parseManifest(fmt.Appendf(nil, `{"format": %d, "run_id": "r", "shards": []}`, newestFormat+1))
-	require.ErrorContains(t, err, fmt.Sprintf("it has format %d, and this focus reads 1 to %d: use the focus that wrote it", newestFormat+1, newestFormat))
+	_, err := parseManifest(fmt.Appendf(nil, `{"format": %d, "run_id": "r", "shards": []}`, FormatVersion+1))
+	require.ErrorContains(t, err, fmt.Sprintf("it has format %d, and this focus reads 1 to %d: use the focus that wrote it", FormatVersion+1, FormatVersion))
 	require.NotErrorIs(t, err, ErrDamaged, "the file is whole")
 }
 
@@ -64,4 +67,21 @@ func TestNewerManifestIsNotDamaged(t *testing.T) {
 	_, err := parseManifest([]byte(`{"new": 1, "shards": {}, "format": 99}`))
 	require.ErrorContains(t, err, "it has format 99")
 	require.NotErrorIs(t, err, ErrDamaged)
+}
+
+func TestTheManifestIsWhatTheEncoderWouldWrite(t *testing.T) {
+	cfg := config(t, t.TempDir())
+	cfg.Counts = func() (json.RawMessage, error) { return json.RawMessage(`{"shards": []}`), nil }
+	w, err := Create(cfg)
+	require.NoError(t, err)
+	for _, name := range []string{"a", "b", "c"} {
+		got, err := os.ReadFile(filepath.Join(cfg.Dir, ManifestName))
+		require.NoError(t, err)
+		want, err := json.MarshalIndent(w.manifest, "", "  ")
+		require.NoError(t, err)
+		require.Equal(t, string(want)+"\n", string(got))
+		require.NoError(t, w.Write(build(t, simple(name))))
+		require.NoError(t, w.Seal())
+	}
+	require.NoError(t, w.Close())
 }

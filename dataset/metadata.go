@@ -107,7 +107,7 @@ func readMetadata(s *arrow.Schema, t table) (Metadata, error) {
 	get := func(key string) string { v, _ := md.GetValue(key); return v }
 	format := formatOf(s)
 	if !readable(format) {
-		return Metadata{}, fmt.Errorf("format version is %q, this focus reads %d to %d", get(keyFormat), oldestFormat, newestFormat)
+		return Metadata{}, fmt.Errorf("format version is %q, this focus reads %d to %d", get(keyFormat), oldestFormat, FormatVersion)
 	}
 	if v := get(keyTable); v != string(t) {
 		return Metadata{}, fmt.Errorf("file holds %q, want %q", v, t)

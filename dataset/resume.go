@@ -63,12 +63,13 @@ func Resume(cfg Config) (*Writer, error) {
 	if m.RunID != cfg.Metadata.RunID {
 		return nil, fmt.Errorf("resume run in %s: it is run %s, not %s", cfg.Dir, m.RunID, cfg.Metadata.RunID)
 	}
+	cfg.LargeColumns = cmp.Or(cfg.LargeColumns, m.LargeColumns())
 	changed := cfg.LargeColumns.checkResumed(m)
 	if changed != nil && len(m.Shards) > 0 {
 		return nil, fmt.Errorf("resume run in %s: %w", cfg.Dir, changed)
 	}
-	if m.Format < FormatVersion && len(m.Shards) > 0 {
-		return nil, fmt.Errorf("resume run in %s: it has format %d, and this focus writes %d: use another directory", cfg.Dir, m.Format, cfg.format())
+	if m.Format < repeatingFormat && len(m.Shards) > 0 {
+		return nil, fmt.Errorf("resume run in %s: it has format %d, and this focus writes %d: use another directory", cfg.Dir, m.Format, FormatVersion)
 	}
 	trees := map[rollout.TreeID]bool{}
 	if cfg.ForgetTrees {
@@ -92,7 +93,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 		cfg: cfg, trees: trees, unplayed: unplayedTrees{}, seconds: secondsOfTrees{}, receipts: map[string]receipt{},
 		pictures: cmp.Or(cfg.Pictures, picture.NewStore(cfg.Dir)), columns: picture.NewColumnStore(cfg.Dir), warnings: cfg.Warnings.Or(cfg.Notice),
 		pairBytes: map[int]int64{}, inherited: map[int]bool{}, openFiles: map[string]bool{}, openTrees: map[string]bool{},
-		outcomes: map[rollout.TreeID]json.RawMessage{},
+		outcomes: map[rollout.TreeID]json.RawMessage{}, entries: map[string][]byte{},
 	}
 	w.manifest = Manifest{Format: cfg.format(), RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.sweep(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"focus/internal/fault/notice"
 	"focus/internal/turn/picture"
@@ -34,12 +35,12 @@ func (w *Writer) commit() error {
 	if err != nil {
 		return err
 	}
-	old := w.drop(func(pair int) bool { return pair < oldest })
-	if err := w.manifest.write(w.cfg.FS, w.cfg.Dir); err != nil {
-		return err
-	}
 	if !isOver {
-		return nil
+		return w.writeManifest()
+	}
+	old := w.drop(func(pair int) bool { return pair < oldest })
+	if err := w.writeManifest(); err != nil {
+		return err
 	}
 	if err := w.deleteShards(old); err != nil {
 		return err
@@ -140,6 +141,7 @@ func (w *Writer) drop(leaves func(pair int) bool) (dropped []Shard) {
 		}
 		dropped = append(dropped, s)
 		delete(w.receipts, s.Name)
+		delete(w.entries, s.Name)
 		delete(w.pairBytes, number)
 		delete(w.inherited, number)
 		return true
@@ -167,6 +169,12 @@ func (w *Writer) deleteShards(shards []Shard) error {
 	return nil
 }
 
+// A writer with more than quickListing shards looks for missing ones at most once in missingEvery.
+const (
+	quickListing = 256
+	missingEvery = time.Minute
+)
+
 // dropMissing takes the pairs of which somebody has deleted a shard out of the manifest of an endless run, so that
 // every reader can read the rest. The newest pair stays listed until there is a newer one, because it keeps its number
 // from being used again.
@@ -174,6 +182,10 @@ func (w *Writer) dropMissing() error {
 	if !w.cfg.ForgetTrees {
 		return nil
 	}
+	if len(w.manifest.Shards) > quickListing && time.Since(w.lookedForMissing) < missingEvery {
+		return nil
+	}
+	w.lookedForMissing = time.Now()
 	missing, err := w.missingPairs()
 	if err != nil {
 		return err

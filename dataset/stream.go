@@ -56,7 +56,7 @@ func Encode(rows []*Sample) (Encoded, error) {
 // Stream returns the parts of an Arrow stream with these record batches. The stream has the schema of a shard of
 // `samples`, with the keys in more added to its metadata.
 func Stream(m Metadata, more map[string]string, batches []Encoded) ([][]byte, error) {
-	schema := m.schema(tableSamples, FormatVersion)
+	schema := m.schema(tableSamples, repeatingFormat)
 	keys := schema.Metadata().ToMap()
 	maps.Copy(keys, more)
 	var empty bytes.Buffer

@@ -157,7 +157,8 @@ func TestVerifyFindsDamage(t *testing.T) {
 			m, err := readManifest(dir)
 			require.NoError(t, err)
 			change(&m)
-			require.NoError(t, m.write(fastFS{}, dir))
+			w := Writer{cfg: Config{Dir: dir, FS: fastFS{}}, manifest: m, entries: map[string][]byte{}}
+			require.NoError(t, w.writeManifest())
 		}
 	}
 	for name, c := range map[string]struct {

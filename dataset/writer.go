@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
@@ -33,7 +34,7 @@ type Config struct {
 	// Compression of new shards. It may change when a run is resumed. Default: none.
 	Compression Compression
 	// LargeColumns says whether each row repeats the large values of its task. It cannot change once the run has a
-	// shard. Default: it does.
+	// shard. Default: a new run stores them once, and a resumed one keeps its way.
 	LargeColumns LargeColumns
 	// MaxBytes limits the closed shards together with the run's pictures and large values: the oldest
 	// shards are deleted, with the files that only they name, but never the newest. Default 0, no limit.
@@ -113,6 +114,10 @@ type Writer struct {
 	// receipts has those of the shards that this writer has closed, by name.
 	receipts map[string]receipt
 	warnings *notice.Channel
+	// entries has the JSON of each shard in the manifest, by its name.
+	entries map[string][]byte
+	// lookedForMissing is when the writer last looked for shards that somebody has deleted.
+	lookedForMissing time.Time
 	// sealedBytes is the size of the shards that this writer has closed.
 	sealedBytes int64
 
@@ -139,7 +144,7 @@ func (w *Writer) Write(r Rows) error {
 	if err := w.usable(); err != nil {
 		return err
 	}
-	encoder := infoEncoder{cuts: w.cfg.LargeColumns == largeOnce}
+	encoder := infoEncoder{cuts: w.cfg.LargeColumns != largeRepeated}
 	infos, err := w.admit(r, &encoder)
 	if err != nil {
 		return err
@@ -316,7 +321,7 @@ func (w *Writer) close(s State) error {
 		return err
 	}
 	w.manifest.State = s
-	w.err = w.manifest.write(w.cfg.FS, w.cfg.Dir)
+	w.err = w.writeManifest()
 	if w.err != nil {
 		return w.err
 	}

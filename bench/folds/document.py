@@ -2,8 +2,8 @@
 
     python bench/folds/document.py [--only memory growth trainer]
 
-It fails if the job takes more than 600 MB, or if ten times the chunks cost more than 12 times as much with
-`output.large_columns: once`. It needs Linux, the program in $FOCUS or on the path, 6 GB of disk, and TRL for `trainer`.
+It fails if the job takes more than 600 MB, or if ten times the chunks cost more than 12 times as much
+with the default `output`. It needs Linux, the program in $FOCUS or on the path, 6 GB of disk, and TRL for `trainer`.
 """
 
 import argparse
@@ -71,7 +71,8 @@ def job(chunks: int, mode: str) -> Cost:
         (folder / "tasks.jsonl").write_text(json.dumps(task(chunks)))
         command = [FOCUS, "run", str(GALLERY / "memagent.yaml"), "--quiet", "--set", f"policy={policy}"]
         command += ["--out", str(folder / "run"), "--set", f"tasks.path={folder / 'tasks.jsonl'}"]
-        command += ["--set", f"context.args.chunk_chars={CHUNK_CHARS}", "--set", f"output.large_columns={mode}"]
+        command += ["--set", f"context.args.chunk_chars={CHUNK_CHARS}"]
+        command += ["--set", "output.large_columns=repeat"] if mode == "repeat" else []
         with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
             _, status, usage = os.wait4(process.pid, 0)
         if status:
@@ -80,7 +81,7 @@ def job(chunks: int, mode: str) -> Cost:
         return Cost(usage.ru_utime + usage.ru_stime, megabytes(folder / "run"), usage.ru_maxrss * 1024 / 1e6)
 
 
-def step(chunks: int, mode: str) -> Cost:
+def step(chunks: int) -> Cost:
     """One step with the embedded model, and the start and the end of its job. The memory is that of this process."""
     import torch
     from datasets import Dataset
@@ -119,7 +120,6 @@ def step(chunks: int, mode: str) -> Cost:
             args=args,
             train_dataset=Dataset.from_list([task(chunks)]),
             context={"path": str(manager), "args": {"memory_tokens": 4}},
-            set={"output.large_columns": mode},
         )
         began = cpu()
         trainer.train()
@@ -128,7 +128,7 @@ def step(chunks: int, mode: str) -> Cost:
 
 
 def shown(what: str, chunks: int, mode: str) -> Cost:
-    cost = (step if what == "trainer" else job)(chunks, mode)
+    cost = step(chunks) if what == "trainer" else job(chunks, mode)
     figures = f"{cost.cpu_s:.1f} CPU s, {cost.disk_mb:.1f} MB of disk, {cost.memory_mb:.0f} MB of memory"
     print(f"{what}: {chunks} chunks, {mode}: {figures}", flush=True)
     return cost
@@ -147,7 +147,7 @@ def main() -> None:
             missed += [what] if max(peaks) > MOST_MB else []
             continue
         if what == "trainer":
-            step(1, "once")  # the first step loads libraries
+            step(1)  # the first step loads libraries
         short, long = (shown(what, chunks, "once") for chunks in (options.chunks, 10 * options.chunks))
         cpu, disk = long.cpu_s / short.cpu_s, long.disk_mb / short.disk_mb
         print(f"{what}: ten times the chunks take {cpu:.1f} times the CPU time and {disk:.1f} times the disk")

@@ -5,4 +5,3 @@ reward: {kind: exact, after: "Answer:"}
 policy: {kind: scripted, path: archive/recursive.yaml}
 context: {path: recursive.py, args: {read_chars: 124}} # for a real model, remove the args
 search: {kind: group, size: 8}
-output: {large_columns: once} # a long document is stored once, and not in each sequence

@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ._protocol._large import Json, Resolver, Tasks
+from ._protocol._large import IN_TABLES, Json, Resolver, Tasks
 from ._rows._pictures import File, with_files
 from .row import Row
 from .run import _rows_of, _with_added_keys
@@ -78,15 +78,18 @@ class SentGroup:
             raise ValueError(
                 f"the {len(self)} training sequences of task {self.record['task_id'][0]} repeat its columns, which takes "
                 f"{size / 2**30:.1f} GiB, and a chunk of a table holds 2 GiB: use batch.views() or batch.arrays(), "
-                "or start a new run with `output.large_columns: once`"
+                "or start a new run without `output.large_columns: repeat`"
             )
 
     def chunk(self) -> pa.RecordBatch:
         """Returns the group as a chunk of `Batch.table`."""
         record = self.record
-        if not self.repeats_task:
+        if not self.task:
             return record
         tasks = Tasks(self.resolver())
+        if self.keeps_references:
+            IN_TABLES[self] = tasks.head(record["info"][0].as_py()).stored, self.resolver()
+            return record
         infos = pa.array(tasks.repeated(text, self.task) for text in record["info"].to_pylist())
         columns = [infos if name == "info" else record[name] for name in record.schema.names]
         return pa.RecordBatch.from_arrays(columns, schema=record.schema)

@@ -30,7 +30,7 @@ class Batch(Sequence[Group]):
     """A sequence of groups, as `Job.batch` and `Job.play` return it. Each `Group` is a list of `Row`.
 
     A batch takes about 22 bytes for each token, and eight times as much once you read its rows. `pack`, `gae`, the converters,
-    `views` and `arrays` read no row. Nor does `table`, but it repeats the large columns of tasks unless the job has `output.large_columns: once`.
+    `views` and `arrays` read no row. Nor does `table`. The sequences of a task share its large columns, which `info` gives.
 
     stream: The Arrow IPC stream that the job has sent.
     metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.
@@ -82,6 +82,7 @@ class Batch(Sequence[Group]):
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(state if "_sent" in state else _of_earlier_release(state))
+        vars(self).pop("table", None)  # making it anew lets `info` find its large columns
 
     @functools.cached_property
     def table(self) -> pa.Table:

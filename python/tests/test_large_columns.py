@@ -1,4 +1,4 @@
-"""Each reader gives the columns of the file of tasks, with and without `output.large_columns: once`."""
+"""Each reader gives the columns of the file of tasks, by default and with `output.large_columns: repeat`."""
 
 import functools
 import hashlib
@@ -29,7 +29,8 @@ ROWS = [{"id": name, "prompt": "Where?", "answer": TRUTHS[name], **columns} for 
 
 
 def settings(mode: str) -> list[str]:
-    return [f"output.large_columns={mode}", "context.args.chunk_chars=3000", "search.size=2"]
+    key = [] if mode == "once" else [f"output.large_columns={mode}"]
+    return [*key, "context.args.chunk_chars=3000", "search.size=2"]
 
 
 @functools.cache
@@ -99,6 +100,7 @@ class LargeColumnsTest(unittest.TestCase):
                 self.assertEqual(sorted(row["info"] for row in batch.rows()), stored)
                 self.assertEqual(sorted(batch.table["info"].to_pylist()), stored)
                 shutil.rmtree(self.dir / mode)
+                self.assert_whole(batch.table.to_pylist())
                 self.assert_whole(pickle.loads(pickle.dumps(batch)).rows())
                 self.assert_whole(batch.views())
                 self.assert_episodes(batch)

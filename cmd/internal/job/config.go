@@ -148,8 +148,9 @@ type Output struct {
 	// Compression of the shards: none, lz4 or zstd. pyarrow, polars and datasets read all three. zstd
 	// gives the smallest files, and lz4 needs less CPU time. Default none.
 	Compression dataset.Compression `yaml:"compression"`
-	// LargeColumns says how a task's ground truth and columns of 4 KiB or more are stored. With repeat, each training
-	// sequence has them. With once, each is one file in the folder columns/. A resumed run cannot change it. Default repeat.
+	// LargeColumns says how a task's ground truth and columns of 4 KiB or more are stored. With once, each is one file
+	// in the folder columns/. With repeat, each training sequence has them, for a reader that follows no references.
+	// A resumed run keeps its way. Default once.
 	LargeColumns dataset.LargeColumns `yaml:"large_columns"`
 	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest training sequences, their images
 	// and large columns, and lines of logs are deleted. The images of delivered batches stay while these fit into half of

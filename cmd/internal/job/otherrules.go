@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -52,22 +51,35 @@ var ErrOldFormat = errors.New("which this focus reads but does not write")
 // RulesChanged is the text of the warning [notice.RulesChanged].
 const RulesChanged = "another release of focus began this training. It goes on under the rules and defaults of this release, so prompts, rewards and advantages can change"
 
+// manifestOf returns the manifest of a run. If there is none yet, the result has only the format.
+func manifestOf(dir string, old rundir.File) dataset.Manifest {
+	run, err := dataset.Read(dir)
+	if err != nil { // opening the files reports a damaged manifest
+		return dataset.Manifest{Format: old.FormatVersion}
+	}
+	return run.Manifest
+}
+
+// keepLargeColumns lets a resumed run store large columns as it has begun, because its digest depends on that. Only a
+// run without rows follows the key.
+func (p *Plan) keepLargeColumns(dir string, m dataset.Manifest) {
+	wanted, kept := p.Config.Output.LargeColumns, m.LargeColumns()
+	if wanted != "" && len(m.Shards) == 0 {
+		return
+	}
+	if wanted != "" && wanted != kept {
+		p.Warnings.WarnEach(notice.KeyUnused, fmt.Sprintf("output.large_columns: %s has begun with %s, and keeps that. Use a new output folder for %s", dir, kept, wanted))
+	}
+	p.Config.Output.LargeColumns = kept
+}
+
 // keepTrainingFolder prepares the plan to add rows to the folder of a training, whichever release has begun it.
 func (p *Plan) keepTrainingFolder(dir string, old rundir.File) error {
-	m := dataset.Manifest{Format: old.FormatVersion}
-	if run, err := dataset.Read(dir); err == nil { // opening the files reports a damaged manifest
-		m = run.Manifest
-	}
-	if m.Format < dataset.FormatVersion {
+	m := manifestOf(dir, old)
+	if m.Format < m.LargeColumns().Format() { // a new run that stores them alike has a newer format
 		return fmt.Errorf("resume %s: the folder has format %d, %w", dir, m.Format, ErrOldFormat)
 	}
-	output := &p.Config.Output
-	if output.LargeColumns == "" || len(m.Shards) > 0 {
-		if kept := m.LargeColumns(); cmp.Or(output.LargeColumns, kept) != kept {
-			p.Warnings.WarnEach(notice.KeyUnused, fmt.Sprintf("output.large_columns: %s has begun with %s, and keeps that. Use a new output folder for %s", dir, kept, output.LargeColumns))
-		}
-		output.LargeColumns = m.LargeColumns()
-	}
+	p.keepLargeColumns(dir, m)
 	if old.Rules != rundir.Rules {
 		p.Warnings.Warn(notice.RulesChanged, RulesChanged)
 	}

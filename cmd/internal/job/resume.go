@@ -76,6 +76,7 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	}
 	complete := err == nil && run.Manifest.State == dataset.StateComplete
 	if !complete {
+		p.keepLargeColumns(dir, manifestOf(dir, old))
 		return nil, p.reuseAgain(dir, old)
 	}
 	if err := cmp.Or(otherOnError, p.sameFiles(dir, old)); err != nil {

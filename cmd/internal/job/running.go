@@ -16,7 +16,6 @@ import (
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/fault/blame"
-	"focus/internal/fault/notice"
 	"focus/internal/fault/stalefile"
 	"focus/internal/resume/replies"
 	"focus/rollout"
@@ -46,10 +45,6 @@ type running struct {
 }
 
 func (r *running) Write(g engine.Group) error {
-	// Writing many copies of large columns can take long, so the warning about them comes first.
-	if plan := r.live.Plan; plan.Config.Output.LargeColumns.Format() == dataset.FormatVersion {
-		plan.Warnings.Warn(notice.ColumnsRepeat, plan.copiesWarning(g.Rows.Samples))
-	}
 	r.warnOfReplies(g.Rows.Samples)
 	var outcome Outcome
 	if r.memory != nil {

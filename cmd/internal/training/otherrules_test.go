@@ -25,7 +25,7 @@ func timesTold(s *Session) (times int) {
 func TestATrainingSaysOnceThatItsRulesHaveChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, dir := newModel(), t.TempDir()
-		s, end := start(t, m, dir, 0, "output.large_columns=once")
+		s, end := start(t, m, dir, 0, "output.large_columns=repeat")
 		var tasks delivered
 		tasks.add(t, take(t, s, 2))
 		state, err := s.State()
@@ -58,7 +58,7 @@ func TestATrainingSaysOnceThatItsRulesHaveChanged(t *testing.T) {
 		report, err := dataset.Verify(dir)
 		require.NoError(t, err)
 		require.True(t, report.OK(), "%v", report.Problems)
-		require.Equal(t, dataset.LargeColumns("once").Format(), report.Format)
+		require.Equal(t, dataset.LargeColumns("repeat").Format(), report.Format)
 	})
 }
 

@@ -12,7 +12,6 @@ JOB = {
     "context": {"path": reader.__file__},
     "reward": {"path": reader.__file__, "name": "score"},
     "agent": {"max_tokens": reader.TOKENS, "max_fold_failures": 1},
-    "output": {"large_columns": "once"},
     "python": {"workers": 1},
     # The limit cuts nearly all notes and answers, on purpose.
     "warnings": {"reply-cut": "ignore", "fold-cut": "ignore"},

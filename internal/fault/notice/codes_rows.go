@@ -74,9 +74,6 @@ var (
 	TemplateFails = define("template-fails",
 		"A short conversation of `focus doctor` fails with the job's chat template, parser and `policy.tools`.",
 		"Run `focus doctor MODEL`, which tries other settings. If none works, use another chat template.").stops()
-	ColumnsRepeat = define("columns-repeat",
-		"Each training sequence repeats the large columns of its task, such as a document. In one group, these copies exceed 1 MiB and are most of the bytes.",
-		"Set `output.large_columns: once` in a new run. `--reuse` keeps the replies of this one.")
 	CallsUnread = define("calls-unread",
 		"The parser cannot read many of the model's tool calls.",
 		"If the calls are malformed, show one in the prompt, or use `parser.accept`. If another parser reads them, remove `parser` from the job, or set the one that `focus doctor MODEL` names.")

@@ -23,7 +23,7 @@ const (
 type Rules map[string]Action
 
 // retired has the codes that cannot occur any more. A job file that was stored with a run may name them.
-var retired = []string{"value-converted"}
+var retired = []string{"value-converted", "columns-repeat"}
 
 // Validate reports each unknown code and action.
 func (r Rules) Validate() error {

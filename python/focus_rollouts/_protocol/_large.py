@@ -6,6 +6,7 @@ import copy
 import functools
 import json
 import pathlib
+import weakref
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Self
 
@@ -21,6 +22,9 @@ _DECODER = json.JSONDecoder()
 
 OPENED: dict[pathlib.Path, Resolver] = {}
 """The runs that this process has opened. A hash names the same value in each, so any that has the file will do."""
+
+IN_TABLES: weakref.WeakKeyDictionary[object, tuple[Json, Resolver]] = weakref.WeakKeyDictionary()
+"""The stored task of each group in the table of a batch, with the way to its values. The run may be on another machine."""
 
 
 class WholeTask:
@@ -58,6 +62,9 @@ class Head(NamedTuple):
 
 
 def from_opened_run(stored: Json) -> Json:
+    for task, resolve in list(IN_TABLES.values()):
+        if task == stored:
+            return resolve(stored)
     names = [functools.reduce(dict.__getitem__, place, stored)["sha256"] for place in stored["large"]]
     for folder, resolve in list(OPENED.items()):
         if all((folder / "columns" / name).is_file() for name in names):

@@ -223,5 +223,5 @@ func TestSchemaAndVersion(t *testing.T) {
 	}
 	code, out, _ = focus(t, "version", "--json")
 	require.Equal(t, cmd.ExitDone, code)
-	require.Contains(t, out, `"format": 5`)
+	require.Contains(t, out, `"format": 6`)
 }

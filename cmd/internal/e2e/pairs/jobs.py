@@ -314,8 +314,8 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     if f["search"] == "python":
         own_options = {} if remembers(f, seed) else {"state": None, "shared": None}
         keys["search"] = {**keys["search"], "args": branch_hint(f) | own_options}
-    if f["rows"] == "column":
-        keys["output"] = {"large_columns": "once"}
+    if f["rows"] == "source":
+        keys["output"] = {"large_columns": "repeat"}
     if f["credit"] != "default":
         keys["credit"] = CREDITS[f["credit"]]
     if f["value"] == "python":
