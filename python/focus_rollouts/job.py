@@ -395,7 +395,7 @@ class Job:
         self._json("POST /v1/resume", body)
 
     def state_dict(self) -> dict[str, Any]:
-        """Returns which tasks were delivered, as plain values for the trainer's checkpoint. It also works after the job got SIGTERM."""
+        """Returns which tasks were delivered, as plain values for the trainer's checkpoint. It waits until the run has stored their groups, and raises `JobError` if they are lost. It also works after the job got SIGTERM."""
         return self._json("GET /v1/state")
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:

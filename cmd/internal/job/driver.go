@@ -58,6 +58,7 @@ type Driven struct {
 	ReportTrainer func(tally.Trainer)
 
 	feed *feed
+	sink *driverSink
 }
 
 // Trainer is the mode of a job that serves a trainer, which decides what is played.
@@ -86,6 +87,7 @@ func (Trainer) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) {
 func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config) (complete bool, err error) {
 	l := r.live
 	c.FlushAfter = func() time.Duration { return min(r.sealEvery(), time.Minute) }
+	sink := &driverSink{run: r, driver: t.Driver}
 	run := Driven{
 		Live:          l,
 		Dir:           r.Out,
@@ -94,6 +96,7 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 		CountRest:     func() { r.rested.Add(1) },
 		ReportTrainer: r.timeAccount.setTrainer,
 		feed:          f,
+		sink:          sink,
 	}
 	watching, stop := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
@@ -107,20 +110,8 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 	if err != nil {
 		return false, err
 	}
-	return true, r.runEngine(ctx, c, t.Driver, driverSink{r, t.Driver})
-}
-
-// driverSink writes each group to the run, and then passes it to the [Driver].
-type driverSink struct {
-	engine.Sink
-	driver Driver
-}
-
-func (t driverSink) Write(g engine.Group) error {
-	if err := t.Sink.Write(g); err != nil {
-		return err
-	}
-	return t.driver.Took(g)
+	defer sink.close()
+	return true, r.runEngine(ctx, c, t.Driver, sink)
 }
 
 // Task returns the task that the order of tasks has picked. playable is false if the job skips that task.

@@ -199,6 +199,9 @@ func (s *Session) fill(from *schedule, n int, began time.Time) (*Batch, error) {
 			s.warnExhausted(from.order.Sources()[i].Name)
 		}
 	}
+	for _, g := range groups {
+		s.counted = max(s.counted, g.result.number)
+	}
 	b := s.batchOf(groups, began)
 	from.memory.deliver(groups, b.Metrics)
 	return b, nil

@@ -9,8 +9,8 @@
 //  3. Only as many groups begin as the trainer will take in time, and a batch waits for those that would
 //     be too old later. So long rollouts are delivered as often as short ones. If the trainer takes fewer
 //     than before, groups are dropped, counted and played again.
-//  4. A [State] says which tasks were delivered. After [Session.Restore], all others come, with new
-//     samples, and nothing is played until it is known which weights the policy has.
+//  4. A [State] says which tasks were delivered, and the run has stored their groups. After [Session.Restore], all
+//     others come, with new samples, and nothing is played until it is known which weights the policy has.
 //  5. A call returns when its context ends, or when the job ends or cannot serve it.
 //  6. The sources of a mixture take turns in the places of the batches, by their weights. Groups begin for
 //     these places, so a dropped group is replaced by one of its source, and a slow source is waited for. If

@@ -117,11 +117,14 @@ func (s *Session) Took(finished engine.Group) error {
 	s.change(func() {
 		g := s.playing[finished.Task.Key()]
 		delete(s.playing, finished.Task.Key())
+		s.took++
+		r.number = s.took
 		g.result = r
 		g.credit.end(r.outcome.CreditState)
 		switch {
 		case g.call != nil:
 			// The trainer gets a group for each of its own rows, also one that teaches nothing.
+			s.counted = r.number
 			g.call.finished()
 		case g.rolledBack:
 			// Its tokens may come from weights that the trainer has given up.
@@ -132,6 +135,7 @@ func (s *Session) Took(finished engine.Group) error {
 		case r.dropReason != "":
 			// No row has an advantage, for example because the filter drops groups with equal rewards. The task
 			// is not requeued, since it would likely end the same way. Its place goes to the next task of its source.
+			s.counted = r.number
 			s.schedule.remove(g)
 			s.schedule.memory.note(g)
 			s.schedule.shared.drop(g)

@@ -14,6 +14,9 @@ import (
 
 // result is a finished group.
 type result struct {
+	// number is the place of the group among those that this process has written, from 1.
+	number int
+
 	source string
 	// tree is empty if the group has no row.
 	tree  rollout.TreeID

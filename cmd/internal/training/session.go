@@ -108,6 +108,9 @@ type Session struct {
 	unfilled, policyUsers int
 	// totals has the steps of this process, and the groups that were dropped before the last one.
 	totals Totals
+	// took counts the groups that the run has written. counted is the [result].number of the last of them that a
+	// state does not bring again.
+	took, counted int
 	// lastTree is a tree of the last batch.
 	lastTree rollout.TreeID
 	// restoredTree is [State].Last of the state that was loaded last.

@@ -53,15 +53,28 @@ type State struct {
 	starts.Known
 }
 
-// State returns the state after the batches so far. It works also when the job has ended.
+// State returns the state after the batches so far, once the run has stored all groups that it counts. It works also
+// when the job has ended.
 func (s *Session) State() (State, error) {
+	st, counted, err := s.snapshot()
+	if err != nil {
+		return State{}, err
+	}
+	if err := s.run.Store(counted); err != nil {
+		return State{}, fmt.Errorf("the run lacks groups that this state would count as trained, so go on from the last checkpoint: %w", err)
+	}
+	return st, nil
+}
+
+// snapshot returns the state, and the value that s.counted has at the same moment.
+func (s *Session) snapshot() (st State, counted int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.begun {
-		return State{}, cmp.Or(s.ended, errors.New("the job has not begun"))
+		return State{}, 0, cmp.Or(s.ended, errors.New("the job has not begun"))
 	}
 	at := s.schedule
-	st := State{
+	st = State{
 		Format: stateFormat, Rules: rundir.Rules, Tasks: s.run.TasksHash, Position: at.position, Pending: [][3]int{},
 		Life: s.life.Number, Updates: at.updates, Weights: s.weights.Weights,
 		Memory: at.memory.entries(), Last: s.lastTree, Known: at.starts.Clone(), Shared: at.shared.saved(),
@@ -81,7 +94,7 @@ func (s *Session) State() (State, error) {
 	for _, t := range at.requeued {
 		st.Pending = append(st.Pending, [3]int{t.Source, t.Row, t.Epoch})
 	}
-	return st, nil
+	return st, s.counted, nil
 }
 
 // Restore goes on from a state. Groups that play or wait are not delivered.

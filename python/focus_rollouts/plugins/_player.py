@@ -233,8 +233,10 @@ class Player:
         return [next(groups[name]) for name in sources], metrics
 
     def _played(self, job: Job) -> None:
-        if self._starts and (train := self._running.get("train")) and train.job is job:
-            self._starts.save(job, train.version or 0)
+        if (train := self._running.get("train")) and train.job is job:
+            state = job.state_dict()  # this stores the groups, which the trainer's next checkpoint counts as trained
+            if self._starts:
+                self._starts.save(state, train.version or 0)
         self.rest(job)
 
     def close(self) -> None:

@@ -43,9 +43,8 @@ class Starts:
         if any(self._known.values()):
             job.load_state_dict(job.state_dict() | self._known)
 
-    def save(self, job: Job, version: int) -> None:
+    def save(self, state: dict[str, Any], version: int) -> None:
         before = self._known or {}
-        state = job.state_dict()
         self._known = {part: state.get(part) or {} for part in PARTS}
         changes = {part: _changes(before.get(part, {}), self._known[part]) for part in PARTS}
         if any(changes.values()):

@@ -137,7 +137,13 @@ class Stream:
         with self._lock:
             failed, self._failed = self._failed, []
         metrics = self._job.record_step(trained, stale=stale, filtered=filtered, failed=failed, version=int(version))
+        self.store()
         return {f"focus/{name}": value for name, value in metrics.items()}
+
+    def store(self) -> None:
+        """Waits until the run has stored the groups so far, because the trainer's next checkpoint counts them."""
+        if self._job:
+            self._job.state_dict()
 
     def close(self) -> None:
         """Ends the jobs. The open groups do not reach the trainer, so a restart repeats them."""

@@ -76,6 +76,7 @@ class Asynchronous:
 
         def save_checkpoint() -> None:
             with self.saving:
+                stream.store()
                 save()
 
         def note_and_evict(step: int, partition: str, reasons: Sequence[set[str]]) -> object:
