@@ -142,6 +142,6 @@ class GroupsTest(unittest.TestCase):
         batch = self.batch()
         # Pages of zeros take no memory until somebody writes to them.
         batch._sent[1] = dataclasses.replace(batch._sent[1], task=bytes(2**31 // 3), keeps_references=False)
-        with self.assertRaisesRegex(ValueError, "3 training sequences .* takes 2.0 GiB.*large_columns: once"):
+        with self.assertRaisesRegex(ValueError, "3 training sequences .* takes 2.0 GiB.*large_columns: repeat"):
             _ = batch.table
         self.assertEqual(len(batch.arrays("token_ids")), 6)

@@ -127,7 +127,7 @@ class SearchMemoryTest(unittest.TestCase):
                 file.restore(job, 2 * version)
                 for step in range(2):
                     groups += groups_of(job.play([ROWS[3], ROWS[1], ROWS[3]]).rows())
-                    file.save(job, 2 * version + step)
+                    file.save(job.state_dict(), 2 * version + step)
         self.assert_seen(groups, lambda i: i // 3 * 3)
 
     def test_a_parameter_with_a_value_stays_an_option(self):
