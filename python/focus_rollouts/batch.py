@@ -144,7 +144,9 @@ class Batch(Sequence[Group]):
 def _cells(table: pa.Table, name: str) -> list[Any]:
     column = table[name]
     if not pa.types.is_list(column.type) or pa.types.is_struct(column.type.value_type):
-        raise ValueError(f"the column {name} has no lists of numbers or texts: read it from batch.views() or batch.table")
+        raise ValueError(
+            f"the column {name} has no lists of numbers or texts: read it from batch.views() or batch.table"
+        )
     if not pa.types.is_string(column.type.value_type):
         return [cell.values.to_numpy() if cell.is_valid else None for cell in column]
     texts = [np.array(cell, np.str_) for cell in column.to_pylist()]

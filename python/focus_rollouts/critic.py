@@ -41,7 +41,9 @@ def gae(
     try:
         sequences = viewed(rows)
     except TypeError:
-        raise TypeError("gae takes a list of training sequences, a group or a batch. A pack has its own method `gae`") from None
+        raise TypeError(
+            "gae takes a list of training sequences, a group or a batch. A pack has its own method `gae`"
+        ) from None
     of_sequences = list(values)
     if len(sequences) != len(of_sequences):
         raise ValueError(

@@ -175,7 +175,9 @@ class RealRunsTest(unittest.TestCase):
     def test_a_penalty_counts_for_its_notes_and_not_for_later_ones(self):
         """The embedded model writes no structured notes, so each try costs 0.1, and the rollout ends after the fold."""
         notes = {"kind": "summarize", "trigger": {"kind": "turns", "every": 2}, "max_reply_tokens": 8}
-        found = self.targets(context=notes | {"structured_summary": True}, agent={"max_tokens": 8, "max_fold_failures": 1})
+        found = self.targets(
+            context=notes | {"structured_summary": True}, agent={"max_tokens": 8, "max_fold_failures": 1}
+        )
         self.assertEqual(found, [("task", 2.8), ("task", 1.8), ("fold", -0.2), ("fold", -0.1)])
 
     def test_steps_that_a_reward_replaces_are_not_subtracted(self):

@@ -82,7 +82,14 @@ def _after_reading(method: Callable[..., Any]) -> Callable[..., Any]:
 
 
 # All other methods of a list read or move its entries.
-for _name in vars(list).keys() - {"__new__", "__init__", "__getattribute__", "__class_getitem__", "__len__", "__sizeof__"}:
+for _name in vars(list).keys() - {
+    "__new__",
+    "__init__",
+    "__getattribute__",
+    "__class_getitem__",
+    "__len__",
+    "__sizeof__",
+}:
     if callable(vars(list)[_name]):
         setattr(Group, _name, _after_reading(vars(list)[_name]))
 
@@ -98,7 +105,9 @@ def viewed(given: Sequences) -> list[Row]:
         elif isinstance(item, Iterable) and not isinstance(item, str):
             found += viewed(item)
         else:
-            raise TypeError(f"expected a batch, groups or a list of training sequences, but got an entry of type {type(item).__name__}")
+            raise TypeError(
+                f"expected a batch, groups or a list of training sequences, but got an entry of type {type(item).__name__}"
+            )
     return found
 
 

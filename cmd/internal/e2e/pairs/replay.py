@@ -1,5 +1,6 @@
 """Plays the replies of a rollout again, for its observations, its reward and its mistake."""
 
+import math
 import re
 
 import check_lots
@@ -156,7 +157,8 @@ def check_earned(found: Findings, job: Job, rollout: Rollout) -> None:
     for reply in rollout.replies:
         for turn in reply.turns:
             info = turn.row["info"]
-            *_, got = info["volatile"]["earned"][: info["turns"].index(turn.info) + 1]
+            earned = info.get("volatile", {}).get("earned", [math.nan])
+            got = earned[: info["turns"].index(turn.info) + 1][-1]
             # A sub-agent does not get the penalties of its own fold.
             if not (reply.delegated and so_far):
                 found.need("earned before a turn", abs(got - paid - penalties[turn.id]) < 1e-9, (got, paid))
