@@ -443,6 +443,7 @@ func TestBadJobsAreRefused(t *testing.T) {
 		{"system without a data set", with("tasks: {count: 6}", "tasks: {count: 6, system: x}"), `tasks.system: is only for a dataset`},
 		{"group of none", with("size: 4", "size: 0"), `search: size is 0, must be at least 1`},
 		{"temperature that vLLM raises", job + "sampling: {temperature: 0.001}", "sampling.temperature"},
+		{"huge shards", job + "output: {shard_mib: 99999999999999}", "output.shard_mib: 99999999999999 is more than"},
 		{"no task file", with("count: 6", "path: nowhere.jsonl"), "nowhere.jsonl"},
 		{"task row that does not parse", with("count: 6", "path: "+rows), rows + ":2"},
 	} {

@@ -48,6 +48,17 @@ func resumed(t *testing.T, r *Registry, text, dir string, set ...string) *Live {
 	return l
 }
 
+func TestAResumedRunStoresLargeColumnsAsItHasBegun(t *testing.T) {
+	dir := t.TempDir()
+	stopped := make(chan struct{})
+	close(stopped)
+	_, err := open(t, guess, job, "output.large_columns=repeat").Run(t.Context(), Options{Out: dir, Stop: stopped})
+	require.NoError(t, err)
+	sum, err := resumed(t, registry(guess), job, dir).Run(t.Context(), Options{Out: dir, Resume: true})
+	require.NoError(t, err)
+	require.Equal(t, 5, sum.Verified.Format)
+}
+
 var lifeKeys = []string{"env={kind: calculator, max_number: 2, max_value: 8, min_ops: 2, max_ops: 3}", "agent.final_answer=false"}
 
 // life continues the run in dir until the policy has answered the given number of requests.

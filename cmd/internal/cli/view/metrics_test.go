@@ -73,8 +73,8 @@ func TestCountersFallOnlyForANewRun(t *testing.T) {
 	for _, c := range []struct {
 		name                     string
 		elapsed                  float64
-		tokens, requests         int
-		wantTokens, wantRequests int
+		tokens, requests         int64
+		wantTokens, wantRequests int64
 	}{
 		{"the first scrape", 100, 50, 9, 50, 9},
 		{"the run is resumed", 101, 40, 0, 50, 9},
