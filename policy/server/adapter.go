@@ -24,6 +24,9 @@ func (u *updateTracker) setAdapter(name string) error {
 func (u *updateTracker) switchAdapter(name string) error {
 	u.fleet.change(func(l *ledger) { l.nameAdapter(name) })
 	all := u.fleet.all()
+	if u.fleet.working.Load() > 0 {
+		all = slices.DeleteFunc(all, func(r *replica) bool { return r.ignored.Load() }) // a probe checks their adapter later
+	}
 	errs := make([]error, len(all))
 	var group sync.WaitGroup
 	for i, r := range all {

@@ -57,6 +57,10 @@
 // update, and the others go on working. So can a server into which another job has loaded that same checkpoint, once
 // that job has ended and a request finds no server (handback.go).
 //
+// A replica that fails or is silent in an update, while another one takes it, is sick (sick.go). It gives back its
+// requests, and no later update or pause waits for it. A reload in the background brings it back (reloadrun.go). If
+// the weights cannot be loaded again, it takes part in updates again once it has sampled (exam.go).
+//
 // The job says when the policy is a teacher (teacher.go, silence.go):
 //
 //  16. Scores count only if their replica then shows the folder and the logprobs of the start, or a new label.

@@ -15,6 +15,7 @@ import (
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"
+	update "focus/policy/internal/weights"
 )
 
 // fleet is the set of replicas, and the pool that gives them requests. Its lock guards the ledger, the state of each
@@ -28,6 +29,8 @@ type fleet struct {
 	// maxOpen limits the open requests on all servers together. allowedOpen is less if other policies share the servers.
 	maxOpen     int
 	allowedOpen atomic.Int64
+	// lateLoads has the loads that a replica has not answered in time. It has a lock of its own.
+	lateLoads update.LateLoads
 
 	// The next three fields are computed from the ledger after each change, so that requests can read them without the
 	// lock.
@@ -70,6 +73,10 @@ func (f *fleet) change(edit func(*ledger)) {
 	var out []*rank
 	var up []*probeResult
 	for _, r := range f.ledger.replicas {
+		// A replica that becomes ignored gives its requests back. They end without an abort, for which a pause would wait.
+		if ignored := f.ledger.isIgnored(r); !r.ignored.Swap(ignored) && ignored {
+			defer r.cancelRunning()
+		}
 		if _, err := f.ledger.state(r); err != nil {
 			out = append(out, r.ranks...)
 			continue
@@ -138,6 +145,9 @@ func (f *fleet) works(r *replica) bool {
 	return err == nil
 }
 
+// isAway reports whether a replica is down, or is left out of updates.
+func (f *fleet) isAway(r *replica) bool { return r.ignored.Load() || f.isDown(r) }
+
 func (f *fleet) isDown(r *replica) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -147,7 +157,7 @@ func (f *fleet) isDown(r *replica) bool {
 // answerLimit returns how long an update of the weights waits for the answer of a replica. The wait is short for a
 // replica that is down.
 func (f *fleet) answerLimit(r *replica) time.Duration {
-	if f.isDown(r) {
+	if f.isAway(r) {
 		return healthEvery
 	}
 	return answerTimeout

@@ -43,6 +43,8 @@ func (l *ledger) state(r *replica) (string, error) {
 		return policy.ServerJoining, r.down
 	case r.down != nil:
 		return policy.ServerDown, r.down
+	case r.recovery.sick:
+		return policy.ServerStale, errSick
 	case w.training != nil:
 		// The label alone is not enough: a trainer can change the weights and leave their name.
 		if err := w.unproven(r); err != nil {

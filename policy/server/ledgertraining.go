@@ -103,10 +103,11 @@ func givenName(earlier, updated map[*replica]observedState, version string) stri
 	return given
 }
 
-// adoptLoaded makes name the newest weights, after this policy has loaded them itself. labels has the verified label
-// of each server that took them, by its address. The other servers get no proof.
-func (l *ledger) adoptLoaded(name string, files update.Files, labels map[string]update.Label) {
+// adoptLoaded makes w the newest weights, after this policy has loaded them itself into the replicas of tried. labels has
+// the verified label of each server that took them, by its address. The other servers get no proof.
+func (l *ledger) adoptLoaded(w *weights, tried []*replica, labels map[string]update.Label) {
 	t := &policy.Training{Update: update.NewMark(), Loaded: true, Proofs: map[string]string{}}
+	w.training = t
 	states := map[*replica]observedState{}
 	for _, r := range l.replicas {
 		if label, ok := labels[r.conn.Name]; ok {
@@ -114,7 +115,12 @@ func (l *ledger) adoptLoaded(name string, files update.Files, labels map[string]
 			t.Proofs[r.conn.Name] = byMark + label.Mark
 		}
 	}
-	l.adoptTrained(&weights{label: name, name: name, training: t, files: files}, states)
+	l.adoptTrained(w, states)
+	for _, r := range tried {
+		if _, loaded := states[r]; !loaded {
+			l.expel(r)
+		}
+	}
 }
 
 // adoptTrained makes the trainer's weights w the newest. states has what each replica that answered has said at this
@@ -132,7 +138,9 @@ func (l *ledger) adoptTrained(w *weights, states map[*replica]observedState) {
 		r.atUpdate = &s
 		r.record(s, w)
 	}
+	w.step = l.served.newest.Load().step + 1
 	l.adopt(w)
+	l.countUpdate(w)
 }
 
 // recordProof stores how to recognise the process of a replica that has the trainer's weights. It warns once if that
@@ -148,7 +156,7 @@ func (l *ledger) recordProof(t *policy.Training, r *replica, pr proof) {
 // weights.
 func (l *ledger) warnIfUnproven(r *replica) {
 	w := l.served.newest.Load()
-	if w.training == nil || r.belongsToOwner {
+	if w.training == nil || r.belongsToOwner || r.recovery.sick || r.recovery.behind {
 		return
 	}
 	if w.training.Loaded && l.hasRestarted(r, r.observed) {

@@ -116,6 +116,24 @@ func (l *ledger) addWorkerProofs(t *policy.Training, name string, states map[*re
 	}
 }
 
+// mayHave returns the replicas of a worker that may have the weights of the owner's training t. It leaves out those
+// that the owner's update has not reached, and sick ones if others work, because they may not answer.
+func (l *ledger) mayHave(t *policy.Training) []*replica {
+	return slices.DeleteFunc(l.listed(), func(r *replica) bool {
+		pr, isOwners := t.Proofs[r.conn.Name]
+		return isOwners && pr == "" && t.Everyone == "" || r.recovery.sick && l.pool.Len() > 0
+	})
+}
+
+// followProofs takes over the proofs of the owner's training t, whose update the worker knows already.
+func (l *ledger) followProofs(t *policy.Training) {
+	for url, pr := range t.Proofs {
+		if !proof(pr).weak() { // the worker may have seen the restart that ends a weak proof
+			l.served.newest.Load().training.Proofs[url] = pr
+		}
+	}
+}
+
 // inherit implements [policy.Abilities.Inherit]. It takes over what another policy has learned about the weights of
 // the servers.
 func (u *updateTracker) inherit(lineage policy.Lineage) {
@@ -129,6 +147,12 @@ func (u *updateTracker) inherit(lineage policy.Lineage) {
 // followOwner makes a worker take over what the owner of a training knows about the weights. If the owner does not
 // list a server, the worker recognises it by its mark, or else finds a proof for it by itself.
 func (u *updateTracker) followOwner(lineage policy.Lineage) {
+	before := u.served.newest.Load()
+	if before.training != nil && before.training.Update != "" && before.training.Update == lineage.Training.Update {
+		// The weights are the same, but the owner may have expelled a replica since.
+		u.fleet.change(func(l *ledger) { l.followProofs(lineage.Training) })
+		return
+	}
 	if lineage.Training.Adapter != "" {
 		_ = u.switchAdapter(lineage.Training.Adapter) // a request that finds no server reports the cause
 	}
@@ -137,12 +161,13 @@ func (u *updateTracker) followOwner(lineage policy.Lineage) {
 	t.KeepPictures = nil // the ledger makes this list anew from the replicas for each lineage
 	t.Proofs = map[string]string{}
 	maps.Copy(t.Proofs, lineage.Training.Proofs)
-	before := u.served.newest.Load()
 	joins := before.training == nil
 	// If the trainer has sent the weights itself, it may also have sent them to servers that only this worker has.
 	// Those servers get their proofs in the same way as the owner's servers.
 	trainerUpdated := !joins && !t.Loaded && t.Update != ""
-	states := u.observer.observeAll(u.background.ctx, u.fleet.all(), u.observer.readState)
+	var asked []*replica
+	u.fleet.read(func(l *ledger) { asked = l.mayHave(&t) })
+	states := u.observer.observeAll(u.background.ctx, asked, u.observer.readState)
 	u.fleet.change(func(l *ledger) {
 		l.addWorkerProofs(&t, lineage.Name, states, before)
 		if !trainerUpdated {

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
+	"time"
 
 	"focus/internal/client/weightfiles"
 	"focus/internal/fault/notice"
@@ -37,6 +39,8 @@ type weightLoader struct {
 	// before its own pause, but the check of a trainer's update takes it inside the trainer's pause.
 	updating sync.Mutex
 	history  update.History
+	// lastTook is the duration of the last update that some server has taken.
+	lastTook time.Duration
 	// guard is the check of [policy.Abilities.GuardUpdates], or nil.
 	guard func() error
 	// lastWasAdapter says that the last checkpoint of a training was a LoRA adapter. mixedKinds says that an earlier
@@ -70,22 +74,22 @@ func (wl *weightLoader) updateWeights(ctx context.Context, folder string, versio
 	if err != nil {
 		return update.Kept(err)
 	}
-	var files update.Files
+	w := weights{label: string(version), name: string(version)}
 	if stamp := weightfiles.StampOf(folder); stamp != "" {
 		u.Unchanged = func() error { return stamp.Check(folder) }
-		files = update.Files(string(stamp) + " " + u.Checkpoint.Folder)
+		w.files = update.Files(string(stamp) + " " + u.Checkpoint.Folder)
 	}
 	u.Report = report
 	u.Hold = wl.pauser.holdRequests
+	began := time.Now()
 	trained := wl.served.newest.Load().training != nil
 	if trained {
-		u.OnLoaded = func(labels map[string]update.Label) {
-			wl.noteKind(u.Checkpoint)
-			wl.fleet.change(func(l *ledger) { l.adoptLoaded(string(version), files, labels) })
-		}
+		err = wl.updateTraining(ctx, u, w)
+	} else {
+		err = u.Run(ctx)
 	}
-	err = u.Run(ctx)
-	if wl.served.probed.Load() && (err == nil || errors.As(err, new(update.Partial))) {
+	if wl.served.probed.Load() && isTaken(err) {
+		wl.lastTook = time.Since(began)
 		if err == nil || wl.fleet.pool.Len() == 0 {
 			wl.monitor.rejoin(ctx)
 		}
@@ -93,6 +97,52 @@ func (wl *weightLoader) updateWeights(ctx context.Context, folder string, versio
 			wl.tracker.setVersion(version)
 		}
 	}
+	return err
+}
+
+// isTaken reports whether the job can go on with the weights of an update that has ended with err.
+func isTaken(err error) bool { return err == nil || errors.As(err, new(update.Partial)) }
+
+// updateTraining runs an update under a trainer, and makes w the newest weights. It tries the sick replicas only if no
+// other one has taken the weights.
+func (wl *weightLoader) updateTraining(ctx context.Context, u update.Update, w weights) error {
+	in, out := wl.fleet.participants()
+	tried, adopted := in, false
+	u.OnLoaded = func(labels map[string]update.Label) {
+		wl.noteKind(u.Checkpoint)
+		if !wl.mixedKinds {
+			w.unchanged = u.Unchanged
+		}
+		wl.fleet.change(func(l *ledger) { l.adoptLoaded(&w, tried, labels) })
+		adopted = true
+	}
+	var err error
+	if len(in) > 0 {
+		u.Servers = connsOf(in)
+		err = u.Run(ctx)
+	}
+	if adopted || len(out) == 0 {
+		return err
+	}
+	wl.fleet.stopReloads()
+	if err != nil {
+		// One that has not answered its last load would only delay the error, or the next try of the others.
+		out = slices.DeleteFunc(out, func(r *replica) bool { return wl.fleet.lateLoads.Has(r.conn.Name) })
+		u.TimeLimit = update.Patience(wl.lastTook)
+	}
+	if len(out) == 0 {
+		return err
+	}
+	tried = slices.Concat(in, out)
+	u.Servers = connsOf(out)
+	errOfSick := u.Run(ctx)
+	switch {
+	case err == nil:
+		return errOfSick
+	case isTaken(errOfSick):
+		return update.Partial{Err: errors.Join(err, errOfSick)}
+	}
+	// The healthy replicas say who is to blame: a sick one refuses good checkpoints, and is silent about bad ones.
 	return err
 }
 
@@ -114,9 +164,7 @@ func (wl *weightLoader) updateOf(replicas []*replica, version rollout.PolicyVers
 	u := update.Update{
 		Version: version, Model: wl.model.folder, Adapter: cmp.Or(wl.served.namedAdapter(), wl.modelName), AdminKey: os.Getenv(wl.adminKeyEnv),
 		Locate: wl.model.locateModel, History: &wl.history, Warnings: wl.warnings, Connect: wl.network.connect, Guard: wl.guard,
-	}
-	for _, r := range replicas {
-		u.Servers = append(u.Servers, r.conn)
+		Servers: connsOf(replicas), Late: &wl.fleet.lateLoads,
 	}
 	if ids := wl.model.chat().Encode(weightsText); !wl.trustWeights {
 		u.Text = ids[:min(len(ids), checkedIDs)]
@@ -148,7 +196,17 @@ func (wl *weightLoader) checkUpdate() error {
 	}
 	wl.updating.Lock()
 	defer wl.updating.Unlock()
-	return wl.updateOfWorking().CheckSent(wl.background.ctx)
+	u := wl.updateOfWorking()
+	u.OnFailed = func(address string, why error) {
+		wl.fleet.change(func(l *ledger) {
+			for _, r := range l.listed() {
+				if r.conn.Name == address {
+					l.expelAndWarn(r, why)
+				}
+			}
+		})
+	}
+	return u.CheckSent(wl.background.ctx)
 }
 
 // updateOfWorking returns the settings for checking the weights of the replicas that get work. The others are known to

@@ -53,7 +53,11 @@ type farm struct {
 	sampled map[int64]string
 	// before is called with each request, under the lock.
 	before func(m *machine, path string)
-	notes  strings.Builder
+	// model is the model that its policies name, or "".
+	model string
+	// illnesses has the illness of each machine that has had one, by its host.
+	illnesses sync.Map
+	notes     strings.Builder
 }
 
 func newFarm(t *testing.T, b build, hosts string) *farm {
@@ -83,6 +87,7 @@ func (f *farm) Write(b []byte) (int, error) {
 
 func (f *farm) policy(hosts string) *Policy {
 	cfg := Defaults()
+	cfg.Model = f.model
 	cfg.TrustWeights, cfg.Notice = true, f
 	for host := range strings.FieldsSeq(hosts) {
 		cfg.URLs = append(cfg.URLs, "http://"+host)
@@ -106,6 +111,13 @@ func (f *farm) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body != nil {
 		body, _ = io.ReadAll(r.Body) // it is in memory
 	}
+	if ill, ok := f.illnesses.Load(r.Host); ok {
+		return ill.(*illness).serve(r, func() (*http.Response, error) { return f.serve(r, body) })
+	}
+	return f.serve(r, body)
+}
+
+func (f *farm) serve(r *http.Request, body []byte) (*http.Response, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m := f.machines[strings.TrimSuffix(r.Host, ".alias")]

@@ -75,12 +75,13 @@ func (m *monitor) watch(ctx context.Context, r *replica) {
 	var quiet silenceTimer
 	for sleep(ctx, pollInterval) == nil {
 		m.fleet.pool.Tick()
+		m.examineIfSick(ctx, r)
 		if m.fleet.isDown(r) {
 			m.awaitReturn(ctx, r)
 			quiet.since = time.Time{}
 			continue
 		}
-		_ = m.pauser.betweenPauses(ctx, func(ctx context.Context) { // a check that was cancelled is made again later
+		_ = m.pauser.betweenPauses(ctx, r, func(ctx context.Context) { // a check that was cancelled is made again later
 			due := time.Since(checked) >= healthEvery || r.failureStreak.Load() >= maxStreak
 			if due || !m.fleet.works(r) {
 				checked = time.Now()
@@ -127,11 +128,12 @@ func (m *monitor) awaitReturn(ctx context.Context, r *replica) {
 	generated := r.generated.Load()
 	for try := 0; ; try++ {
 		var err error
-		cancelled := m.pauser.betweenPauses(ctx, func(ctx context.Context) { err = m.join(ctx, r) })
+		cancelled := m.pauser.betweenPauses(ctx, r, func(ctx context.Context) { err = m.join(ctx, r) })
 		if cancelled != nil || err == nil || ctx.Err() != nil {
 			return
 		}
 		m.fleet.eject(r, err)
+		m.examineIfSick(ctx, r)
 		if n := r.generated.Load(); n != generated {
 			lastReply = time.Now()
 			generated = n
@@ -177,7 +179,7 @@ func (m *monitor) join(ctx context.Context, r *replica) error {
 func (m *monitor) rejoin(ctx context.Context) {
 	var group sync.WaitGroup
 	for _, r := range m.fleet.all() {
-		if !m.fleet.isDown(r) {
+		if !m.fleet.isDown(r) || r.ignored.Load() {
 			continue
 		}
 		group.Go(func() {

@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -148,25 +150,39 @@ func (ob *observer) relabel(ctx context.Context, r *replica, s observedState, l 
 }
 
 // observeAll calls f for all these replicas at once. It records and returns the state that f gives for each replica,
-// and leaves out those for which f fails.
+// and leaves out those for which f fails. In a training, it expels those that are silent while another one answers.
 func (ob *observer) observeAll(ctx context.Context, all []*replica, f func(context.Context, *replica) (observedState, error)) map[*replica]observedState {
 	var group sync.WaitGroup
 	states := map[*replica]observedState{}
+	var silent []*replica
 	for _, r := range all {
 		group.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, ob.fleet.answerLimit(r))
+			limited, cancel := context.WithTimeout(ctx, ob.fleet.answerLimit(r))
 			defer cancel()
-			if s, err := f(ctx, r); err == nil {
-				ob.fleet.change(func(l *ledger) {
-					states[r] = s // the fleet's lock keeps these goroutines from writing the map at once
+			s, err := f(limited, r)
+			ob.fleet.change(func(l *ledger) { // the fleet's lock keeps these goroutines from writing at once
+				if err == nil {
+					states[r] = s
 					l.record(r, s)
-				})
-			}
+				}
+				if limited.Err() != nil && ctx.Err() == nil {
+					silent = append(silent, r)
+				}
+			})
 		})
 	}
 	group.Wait()
+	answered := slices.ContainsFunc(slices.Collect(maps.Keys(states)), func(r *replica) bool { return !slices.Contains(silent, r) })
+	if answered && ob.served.newest.Load().training != nil {
+		for _, r := range silent {
+			delete(states, r)
+			ob.fleet.change(func(l *ledger) { l.expelAndWarn(r, errNoLabel) })
+		}
+	}
 	return states
 }
+
+var errNoLabel = errors.New("it has not said which weights it has")
 
 // ejectIfSilent asks a replica for its label, and ejects it if that fails. A replica that cannot tell its label gets a
 // health check instead.

@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,11 +24,19 @@ type pauser struct {
 	// sending is the gate for the requests of rollouts, and checking is the gate for health checks and probes.
 	// A pause shuts them in this order.
 	sending, checking ctxsync.Gate
-	// checks has the function that cancels each running check, by its context.
+	// checks has each running check, by its context.
 	checks sync.Map
 	// pausing counts the pauses that are waiting for running requests to end.
 	pausing atomic.Int32
-	clock   pausetime.Clock
+	// stopping counts the pauses that are waiting for running checks to end.
+	stopping atomic.Int32
+	clock    pausetime.Clock
+}
+
+// check is a running health check or probe.
+type check struct {
+	replica *replica
+	cancel  context.CancelFunc
 }
 
 func newPauser(fleet *fleet, served *servedModel, aborter *aborter) *pauser {
@@ -58,11 +68,14 @@ func (p *pauser) pause(ctx context.Context) (resume func(), err error) {
 	p.pausing.Add(1)
 	shut := make(chan error)
 	go func() { shut <- p.sending.Shut(ctx) }()
+	stuck := time.Tick(answerTimeout)
 	// An abort can overtake its request, so it is repeated.
 	for wait := time.Millisecond; ; wait = max(pollInterval/4, 2*wait) {
 		select {
 		case <-time.After(wait):
 			p.abortAll()
+		case <-stuck:
+			p.expelStuck()
 		case err := <-shut:
 			p.pausing.Add(-1)
 			if err != nil {
@@ -86,6 +99,10 @@ func (p *pauser) pause(ctx context.Context) (resume func(), err error) {
 // abortAll tells each listed replica to stop all its open requests from this policy.
 func (p *pauser) abortAll() {
 	for _, r := range p.fleet.all() {
+		if r.ignored.Load() {
+			r.cancelRunning()
+			continue
+		}
 		var ids []string
 		for id := range r.running.Range {
 			ids = append(ids, id.(string))
@@ -94,28 +111,57 @@ func (p *pauser) abortAll() {
 	}
 }
 
+var errStuck = errors.New("it has not ended its requests at the start of a pause")
+
+// expelStuck expels the replicas of a training that still have requests long after these were aborted, if another
+// replica that works has ended all of its own.
+func (p *pauser) expelStuck() {
+	if p.served.newest.Load().training == nil || !slices.ContainsFunc(p.fleet.workingReplicas(), func(r *replica) bool { return !r.hasRunning() }) {
+		return
+	}
+	p.fleet.change(func(l *ledger) {
+		for _, r := range l.listed() {
+			// A server without a route for aborts finishes its replies, which can take minutes.
+			if r.hasRunning() && (r.probeResult.Load().Abort != "" || r.down != nil) {
+				l.expelAndWarn(r, errStuck)
+			}
+		}
+	})
+}
+
+// cancelChecks cancels the running checks of the replicas for which pick is true.
+func (p *pauser) cancelChecks(pick func(*replica) bool) {
+	for _, c := range p.checks.Range {
+		if c := c.(check); pick(c.replica) {
+			c.cancel()
+		}
+	}
+}
+
 // stopChecks waits for the running health checks and probes, and lets no new one begin. It cancels the checks of a
 // server that hangs. A pause calls it after the last request has ended, because only a check ends the requests to a
 // dead machine.
 func (p *pauser) stopChecks(ctx context.Context) error {
-	cancelLate := time.AfterFunc(healthEvery, func() {
-		for _, cancel := range p.checks.Range {
-			cancel.(context.CancelFunc)()
-		}
-	})
+	p.stopping.Add(1)
+	defer p.stopping.Add(-1)
+	p.cancelChecks(func(r *replica) bool { return r.ignored.Load() })
+	cancelLate := time.AfterFunc(healthEvery, func() { p.cancelChecks(func(*replica) bool { return true }) })
 	defer cancelLate.Stop()
 	return p.checking.Shut(ctx)
 }
 
 // betweenPauses runs a health check or a probe when there is no pause, because a paused server may sleep or have half
 // of its weights. It returns an error if the check was cancelled: its result then says nothing about the server.
-func (p *pauser) betweenPauses(ctx context.Context, check func(context.Context)) error {
+func (p *pauser) betweenPauses(ctx context.Context, r *replica, ask func(context.Context)) error {
 	return p.checking.Pass(ctx, func() error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		p.checks.Store(ctx, cancel)
+		p.checks.Store(ctx, check{r, cancel})
 		defer p.checks.Delete(ctx)
-		check(ctx)
+		if p.stopping.Load() > 0 && r.ignored.Load() {
+			cancel() // the pause has just missed this check
+		}
+		ask(ctx)
 		return ctx.Err()
 	})
 }
@@ -132,14 +178,27 @@ func (p *pauser) holdRequests(ctx context.Context) (drain, release func()) {
 		defer close(drained)
 		resume, _ = p.pause(ctx) // the pause fails only if release is called first
 	}()
-	wait := func(most time.Duration) {
+	drainsWithin := func(most time.Duration) bool {
 		select {
 		case <-drained:
+			return true
 		case <-time.After(most):
+			return false
 		}
 	}
-	wait(time.Second)
-	return func() { wait(answerTimeout) }, func() {
+	drainsWithin(time.Second)
+	drain = func() {
+		if drainsWithin(answerTimeout) {
+			return
+		}
+		// A server that is paused has ended its requests, so these are stuck. They would keep the health checks going,
+		// which would take the new label of a healthy server for a fault.
+		for _, r := range p.fleet.all() {
+			r.cancelRunning()
+		}
+		drainsWithin(answerTimeout + healthEvery)
+	}
+	return drain, func() {
 		for _, r := range p.fleet.all() {
 			r.aborted.Store(true) // a server stays paused if its update has failed, so the next request asks
 		}

@@ -139,7 +139,9 @@ func TestPauserWaitsForARequestAndHoldsBackWhatFollows(t *testing.T) {
 		require.EqualValues(t, 1, passed.Load(), "the running request has ended")
 
 		group.Go(request)
-		group.Go(func() { assert.NoError(t, p.betweenPauses(t.Context(), func(context.Context) { passed.Add(1) })) })
+		group.Go(func() {
+			assert.NoError(t, p.betweenPauses(t.Context(), newReplica(nil, "", ""), func(context.Context) { passed.Add(1) }))
+		})
 		time.Sleep(time.Hour)
 		require.EqualValues(t, 1, passed.Load())
 		resume()

@@ -44,7 +44,7 @@ type pictureFlusher struct {
 // asking a busy server for the time of patience.
 func (pf *pictureFlusher) flushAll(patience time.Duration) {
 	var group sync.WaitGroup
-	for _, r := range slices.DeleteFunc(pf.fleet.ownReplicas(), pf.fleet.isDown) {
+	for _, r := range slices.DeleteFunc(pf.fleet.ownParticipants(), pf.fleet.isDown) {
 		if r.probeResult.Load().id.Dialect.DropPictures == nil {
 			continue
 		}

@@ -104,6 +104,7 @@ func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error
 
 // pauseForTrainer implements [policy.Abilities.Pause].
 func (p *Policy) pauseForTrainer(ctx context.Context) (func(), error) {
+	p.fleet.stopReloads()
 	resume, err := p.pauser.pause(ctx)
 	if err != nil {
 		return nil, err
@@ -127,6 +128,7 @@ func (p *Policy) lineage() (lineage policy.Lineage) {
 func (p *Policy) Close() error {
 	p.background.stop()
 	p.loader.handBack()
+	p.fleet.lateLoads.Close()
 	p.network.closeIdle()
 	return nil
 }

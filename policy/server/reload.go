@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"focus/internal/fault/blame"
 	"focus/policy"
@@ -24,6 +25,9 @@ func (wl *weightLoader) restarted(ctx context.Context) []*replica {
 		return nil
 	}
 	idle := slices.DeleteFunc(wl.fleet.ownReplicas(), wl.fleet.works)
+	wl.fleet.read(func(l *ledger) {
+		idle = slices.DeleteFunc(idle, func(r *replica) bool { return r.recovery.sick || r.recovery.reload != nil || l.isBehind(r) })
+	})
 	lost := make([]bool, len(idle))
 	var asking sync.WaitGroup
 	for i, r := range idle {
@@ -56,10 +60,53 @@ func (wl *weightLoader) restarted(ctx context.Context) []*replica {
 
 // restartedURLs implements [policy.Abilities.Restarted].
 func (wl *weightLoader) restartedURLs(ctx context.Context) (urls []string) {
-	for _, r := range wl.restarted(ctx) {
+	for _, r := range wl.nextToReload(ctx) {
 		urls = append(urls, r.conn.Name)
 	}
 	return urls
+}
+
+// nextToReload returns the replicas that the next call of [weightLoader.reload] is about.
+func (wl *weightLoader) nextToReload(ctx context.Context) []*replica {
+	var ended *reloadRun
+	var due []*replica
+	wl.fleet.read(func(l *ledger) { ended, due = l.endedReload(), l.dueForReload() })
+	if ended != nil && wl.canReload() {
+		return ended.replicas
+	}
+	if found := wl.restarted(ctx); len(found) > 0 || len(due) == 0 || !wl.canReload() {
+		return found
+	}
+	return due
+}
+
+// canReload reports whether the folder of the newest weights still has them. If not, a replica that is behind waits
+// for the next update. The check reads files, so a failure is remembered.
+func (wl *weightLoader) canReload() bool {
+	w := wl.served.newest.Load()
+	var unchanged func() error
+	wl.fleet.read(func(*ledger) { unchanged = w.unchanged })
+	if unchanged != nil && unchanged() == nil {
+		return true
+	}
+	wl.fleet.change(func(*ledger) { w.unchanged = nil })
+	return false
+}
+
+// isBehind reports whether a replica was left out of the last checkpoint, and has not got it since.
+func (l *ledger) isBehind(r *replica) bool {
+	return r.recovery.behind && l.served.newest.Load().proofFor(r) == ""
+}
+
+// dueForReload returns the replicas that have missed the last checkpoint, and may get a reload now.
+func (l *ledger) dueForReload() []*replica {
+	// If another training has taken some of the servers, it may have updated these too.
+	if l.served.newest.Load().unchanged == nil || slices.ContainsFunc(l.listed(), func(r *replica) bool { return r.takenOver }) {
+		return nil
+	}
+	return slices.DeleteFunc(l.listed(), func(r *replica) bool {
+		return !l.isBehind(r) || r.recovery.reload != nil || time.Now().Before(r.recovery.nextTry)
+	})
 }
 
 // hasRestarted reports whether s is the state of a process that lacks the trainer's weights, and to which nobody has
@@ -73,13 +120,23 @@ func (l *ledger) hasRestarted(r *replica, s observedState) bool {
 	return !l.served.newest.Load().proofFor(r).holds(s) && s.Mark == "" && !r.hasTrainerName(s)
 }
 
-// reload implements [policy.Abilities.Reload].
+// errReloading is the result of a call of reload that has left its work to the background.
+var errReloading = blame.Mark(blame.Gone, errors.New("no server has loaded the weights again yet"))
+
+// reload implements [policy.Abilities.Reload]. It finishes a reload that has ended in the background, or else begins
+// those that are due. It waits only for replicas that have restarted.
 func (wl *weightLoader) reload(ctx context.Context, folder string, unchanged func() error) error {
 	wl.updating.Lock()
 	defer wl.updating.Unlock()
 	w := wl.served.newest.Load()
 	if w.training == nil || !w.training.Loaded {
 		return errors.New("the policy has not loaded its present weights itself")
+	}
+	var ended *reloadRun
+	var due []*replica
+	wl.fleet.read(func(l *ledger) { ended, due = l.endedReload(), l.dueForReload() })
+	if ended != nil {
+		return wl.finishReload(ctx, ended)
 	}
 	u, err := wl.newUpdate(folder, rollout.PolicyVersion(w.name))
 	if err != nil {
@@ -88,7 +145,17 @@ func (wl *weightLoader) reload(ctx context.Context, folder string, unchanged fun
 	if wl.mixedKinds && (u.Checkpoint.Adapter || wl.served.common.Load().Adapter != "") {
 		return errors.New("the training may have changed both the adapter and its base model, and the last checkpoint has only one of them")
 	}
-	u.Servers = nil
+	u.Unchanged = unchanged
+	// Each sick replica has a reload of its own, because any of them may hang.
+	for _, r := range due {
+		wl.startReload(ctx, u, []*replica{r})
+	}
+	return wl.reloadRestarted(ctx, u)
+}
+
+// reloadRestarted gives the checkpoint of u to the replicas that have restarted. If that takes far longer than the last
+// update did, they count as sick, and go on in the background.
+func (wl *weightLoader) reloadRestarted(ctx context.Context, u update.Update) error {
 	var errs []error
 	var reloading []*replica
 	for _, r := range wl.restarted(ctx) {
@@ -96,26 +163,29 @@ func (wl *weightLoader) reload(ctx context.Context, folder string, unchanged fun
 			errs = append(errs, wl.tracker.prober.withAddress(r, err))
 			continue
 		}
-		u.Servers = append(u.Servers, r.conn)
 		reloading = append(reloading, r)
 	}
-	if len(u.Servers) == 0 {
-		return cmp.Or(errors.Join(errs...), blame.Mark(blame.Gone, policy.ErrNoServer))
+	if len(reloading) == 0 {
+		return cmp.Or(errors.Join(errs...), errReloading)
 	}
-	// No request is held back. These servers get none before they have a proof, and the others keep their weights.
-	u.Unchanged = unchanged
-	u.OnLoaded = func(labels map[string]update.Label) {
-		// An answer from before the reload would otherwise replace the new label, until the next health check.
+	run := wl.startReload(ctx, u, reloading)
+	select {
+	case <-run.done:
+	case <-time.After(update.Patience(wl.lastTook)):
+	}
+	wl.fleet.change(func(l *ledger) {
 		for _, r := range reloading {
-			r.query.drain(ctx)
+			// Nobody waits for a load that is still running, so the next update must leave that replica out.
+			if !run.hasEnded() || wl.fleet.lateLoads.Has(r.conn.Name) {
+				l.expel(r)
+				r.recovery.behind = true
+			}
 		}
-		wl.fleet.change(func(l *ledger) { l.adoptReloaded(labels) })
+	})
+	if !run.hasEnded() {
+		return cmp.Or(errors.Join(errs...), errReloading)
 	}
-	err = u.RunAgain(ctx)
-	if wl.fleet.pool.Len() == 0 {
-		wl.monitor.rejoin(ctx)
-	}
-	return errors.Join(append(errs, err)...)
+	return errors.Join(append(errs, wl.finishReload(ctx, run))...)
 }
 
 // noteKind records whether a checkpoint that is about to become the newest is an adapter. The caller holds the lock.
@@ -133,12 +203,13 @@ func (l *ledger) adoptReloaded(labels map[string]update.Label) {
 	// The update gets a new id, and with it a new cache salt. A server that has restarted quickly may have computed
 	// prompts with its first weights under the old salt, and a cache outside the server would still have them.
 	t := &policy.Training{Update: update.NewMark(), Loaded: true, Proofs: maps.Clone(old.training.Proofs)}
-	w := &weights{label: old.label, name: old.name, training: t, files: old.files}
+	w := &weights{label: old.label, name: old.name, training: t, files: old.files, step: old.step, unchanged: old.unchanged}
 	for _, r := range l.replicas {
 		if label, ok := labels[r.conn.Name]; ok {
 			r.atUpdate = &observedState{Label: label}
 			r.record(*r.atUpdate, w)
 			r.takenOver = false
+			r.recovery = recovery{sitsOut: r.recovery.sitsOut, penalty: r.recovery.penalty}
 			t.Proofs[r.conn.Name] = byMark + label.Mark
 		}
 	}

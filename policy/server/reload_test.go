@@ -25,6 +25,15 @@ func namedCheckpoint(t *testing.T, name string) string {
 	return folder
 }
 
+// namedAdapter returns a folder with an adapter that a machine calls by this name.
+func namedAdapter(t *testing.T, model, name string) string {
+	adapter := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.Mkdir(adapter, 0o755))
+	require.NoError(t, os.Link(filepath.Join(model, weightfiles.Single), filepath.Join(adapter, "adapter_model.safetensors")))
+	require.NoError(t, os.WriteFile(filepath.Join(adapter, "adapter_config.json"), []byte(`{"peft_type": "LORA", "r": 8}`), 0o644))
+	return adapter
+}
+
 // afterAnUpdate runs a test on two servers, into which a training has loaded the weights "one" as version 1.
 func afterAnUpdate(t *testing.T, test func(t *testing.T, f *farm, p *Policy, folder string)) {
 	folder := namedCheckpoint(t, "one")
@@ -74,7 +83,7 @@ func TestAWorkerUsesAReloadedServerOnlyWithTheOwnersProof(t *testing.T) {
 		changed := errors.New("the trainer has written its next step")
 		err := p.Abilities().Reload(t.Context(), folder, func() error {
 			f.send("b", "two")()
-			time.Sleep(time.Minute) // both see the label of version 1
+			time.Sleep(10 * time.Second) // both see the label of version 1
 			require.Equal(t, "up stale", statesOf(p.fleet))
 			require.Equal(t, "up stale", statesOf(worker.fleet))
 			return changed
@@ -165,10 +174,7 @@ func TestALateAnswerWithTheLastLabelPreventsNoReload(t *testing.T) {
 
 func TestAReloadBringsBackAnAdapter(t *testing.T) {
 	model := namedCheckpoint(t, "model")
-	adapter := filepath.Join(t.TempDir(), "one")
-	require.NoError(t, os.Mkdir(adapter, 0o755))
-	require.NoError(t, os.Link(filepath.Join(model, weightfiles.Single), filepath.Join(adapter, "adapter_model.safetensors")))
-	require.NoError(t, os.WriteFile(filepath.Join(adapter, "adapter_config.json"), []byte(`{"peft_type": "LORA", "r": 8}`), 0o644))
+	adapter := namedAdapter(t, model, "one")
 	synctest.Test(t, func(t *testing.T) {
 		f := newFarm(t, build{labels: true}, "a")
 		f.with("a", func(m *machine) { m.adapter = "mine" })

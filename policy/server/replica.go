@@ -36,6 +36,8 @@ type replica struct {
 	aborted, asksPause atomic.Bool
 	// paused says that the last request found the server paused.
 	paused atomic.Bool
+	// ignored says that no pause and no update waits for an answer of the replica. The fleet sets it.
+	ignored atomic.Bool
 	// running has the function that cancels each open request, by its id.
 	running sync.Map
 
@@ -67,6 +69,7 @@ type replica struct {
 	firstName string
 	// belongsToOwner says that this policy is a worker, and that its owner has this server too.
 	belongsToOwner bool
+	recovery       recovery
 }
 
 // newReplica returns a replica that is not listed yet. Until its probe, requests to it use the dialect and the model
@@ -77,6 +80,22 @@ func newReplica(conn *dialect.Conn, dialectName, model string) *replica {
 	r.probeResult.Store(&probeResult{Echo: true, id: id})
 	r.repeats.suspect()
 	return r
+}
+
+// connsOf returns the connection to each of these replicas.
+func connsOf(replicas []*replica) (conns []*dialect.Conn) {
+	for _, r := range replicas {
+		conns = append(conns, r.conn)
+	}
+	return conns
+}
+
+// hasRunning reports whether the replica has an open request.
+func (r *replica) hasRunning() bool {
+	for range r.running.Range {
+		return true
+	}
+	return false
 }
 
 // record stores a state that the replica has shown while w were the newest weights. The caller holds the fleet's lock.

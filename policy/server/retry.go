@@ -161,7 +161,7 @@ func (re *retrier) giveUp(ctx context.Context, c *requestState, err error) error
 // lastIsUnhealthy checks the health of the replica that had the last attempt. It waits while there is a pause, and a
 // check that was cancelled counts as failed.
 func (re *retrier) lastIsUnhealthy(ctx context.Context, c *requestState) (unhealthy bool) {
-	cancelled := re.pauser.betweenPauses(ctx, func(ctx context.Context) { unhealthy = !re.monitor.healthy(ctx, c.last.Server.replica) })
+	cancelled := re.pauser.betweenPauses(ctx, c.last.Server.replica, func(ctx context.Context) { unhealthy = !re.monitor.healthy(ctx, c.last.Server.replica) })
 	return unhealthy || cancelled != nil
 }
 

@@ -56,7 +56,9 @@ func (sd *sender) send(ctx context.Context, r *replica, s *probeResult, req *dia
 	defer r.running.Delete(req.ID)
 	part, err := sd.exchange(limited, r, s, req)
 	if kindOf(err) == policy.KindUnreachable && !neverSent(err) {
-		sd.aborter.abort(r, s, req.ID)
+		if !r.ignored.Load() { // a pause would wait for this abort, and the closed connection must do for a sick server
+			sd.aborter.abort(r, s, req.ID)
+		}
 		if ctx.Err() == nil && errors.Is(limited.Err(), context.DeadlineExceeded) {
 			return part, &policy.Error{Kind: policy.KindTimeout, Server: r.conn.Name,
 				Detail: fmt.Sprintf("no reply within generate_timeout (%s), which gave this attempt %s", sd.generateTimeout, limit.Round(time.Millisecond))}

@@ -55,6 +55,11 @@ type weights struct {
 	training *policy.Training
 	// files is set if this policy has loaded the weights for a trainer.
 	files update.Files
+	// step counts the updates of a training. A reload leaves it as it is.
+	step int
+	// unchanged returns an error if the folder of the weights has changed. It is nil once it is known that a reload
+	// cannot restore them. The fleet's lock guards it.
+	unchanged func() error
 	// awaited says that a request for these weights has found no server. The fleet's lock guards it.
 	awaited bool
 }

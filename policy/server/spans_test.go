@@ -91,7 +91,9 @@ func TestVersionerDropsAReplyWithoutTheProof(t *testing.T) {
 	f := fleetOf(replicasAt(t, nil, "a"))
 	a := f.all()[0]
 	mark := update.NewMark()
-	f.change(func(l *ledger) { l.adoptLoaded("3", "", map[string]update.Label{a.conn.Name: {Name: "3", Mark: mark}}) })
+	f.change(func(l *ledger) {
+		l.adoptLoaded(&weights{label: "3", name: "3"}, nil, map[string]update.Label{a.conn.Name: {Name: "3", Mark: mark}})
+	})
 	v := &versioner{fleet: f, served: f.served}
 	verify := func(label rollout.PolicyVersion) error {
 		return v.verifyProof(t.Context(), a, proof(byMark+mark), &dialect.Piece{Spans: []rollout.VersionSpan{{Version: label, End: 1}}})

@@ -144,7 +144,7 @@ func (u *updateTracker) markForPause(ctx context.Context) (end func()) {
 	}
 	var undoMu sync.Mutex
 	undo := map[*replica]update.Label{}
-	states := u.observer.observeAll(ctx, u.fleet.ownReplicas(), func(ctx context.Context, r *replica) (observedState, error) {
+	states := u.observer.observeAll(ctx, u.fleet.ownParticipants(), func(ctx context.Context, r *replica) (observedState, error) {
 		s, err := u.observer.readState(ctx, r)
 		if err != nil {
 			return s, err
@@ -172,7 +172,7 @@ func (u *updateTracker) markForPause(ctx context.Context) (end func()) {
 		}
 		// The pause brought no update. A server with its first weights must lose the mark "trained", or the
 		// proof byFirst would not hold for it and it would get no work.
-		u.observer.observeAll(u.background.ctx, u.fleet.ownReplicas(), func(ctx context.Context, r *replica) (observedState, error) {
+		u.observer.observeAll(u.background.ctx, u.fleet.ownParticipants(), func(ctx context.Context, r *replica) (observedState, error) {
 			s, err := u.observer.readState(ctx, r)
 			if old, ok := undo[r]; ok && err == nil && s.Label == states[r].Label {
 				s, _, err = u.observer.relabel(ctx, r, s, old)

@@ -29,11 +29,10 @@ func (u *updateTracker) setVersion(v rollout.PolicyVersion) {
 // adoptTrainerUpdate makes name the newest weights, after a trainer has sent them to its servers itself.
 // Each process that was there all the time gets a proof. t has the proofs that are known already.
 func (u *updateTracker) adoptTrainerUpdate(name string, t *policy.Training) {
-	own := u.fleet.ownReplicas()
 	earlier := u.statesBeforeUpdate()
 	var folderMu sync.Mutex
 	hasNewFolder := map[*replica]bool{}
-	states := u.observer.observeAll(u.background.ctx, own, func(ctx context.Context, r *replica) (observedState, error) {
+	states := u.observer.observeAll(u.background.ctx, u.fleet.ownParticipants(), func(ctx context.Context, r *replica) (observedState, error) {
 		s, err := u.observer.readState(ctx, r)
 		if err != nil || !u.hasNewRoot(ctx, r) {
 			return s, err

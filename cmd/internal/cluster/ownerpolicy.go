@@ -39,6 +39,12 @@ func (s ownerPolicy) Abilities() policy.Abilities {
 			s.announce(v)
 		}
 	}
+	if check := can.CheckUpdate; check != nil {
+		can.CheckUpdate = func() error {
+			defer func() { s.announce(s.Version()) }() // a server that fails the check loses its proof
+			return check()
+		}
+	}
 	if train := can.Train; train != nil {
 		can.Train = func(ctx context.Context, v rollout.PolicyVersion) error {
 			defer func() { s.announce(s.Version()) }()

@@ -21,8 +21,8 @@ const (
 	watchAtLeastEvery = 15 * time.Second
 )
 
-// Watch implements [job.Driver]. It gives the last weights again to servers that have restarted. The next update would
-// do so too, but a trainer that waits for a batch sends none.
+// Watch implements [job.Driver]. It gives the last weights again to servers that have restarted, or have failed in an
+// update. A trainer that waits for a batch sends none.
 func (s *Session) Watch(ctx context.Context) {
 	if s.Ready(ctx) != nil || s.run.Model.Can.Restarted == nil {
 		return
@@ -34,10 +34,11 @@ func (s *Session) Watch(ctx context.Context) {
 		} else {
 			failures++
 		}
+		s.endIfStranded()
 	}
 }
 
-// reloadRestarted returns false if a server has lost the weights, and has not got them again.
+// reloadRestarted returns false if a server lacks the weights, and cannot get them again.
 func (s *Session) reloadRestarted(ctx context.Context) bool {
 	can := s.run.Model.Can
 	idle := func(server policy.Server) bool {
@@ -65,28 +66,28 @@ func (s *Session) reloadRestarted(ctx context.Context) bool {
 	servers := strings.Join(urls, ", ")
 	err := s.reload(ctx, w.Weights)
 	if ctx.Err() != nil || blame.Of(err) == blame.Gone {
-		return false // the job ends, or the server has died again
+		return true // the job ends, the server has died again, or it goes on loading in the background
 	}
 	if err != nil {
-		err = fmt.Errorf("%s: a restart or another job has replaced the weights %q, and focus cannot load them again: %w. They get work after the next update. "+
-			"If no server is left, the job stops after run.outage_wait: then start the trainer again from its last checkpoint, and let it send its weights before the first batch", servers, w.Version, err)
+		err = fmt.Errorf("%s: a restart, another job or a failed update has cost the weights %q, and focus cannot load them again: %w. They get work when a later load succeeds. "+
+			"If no server is left, the job stops: then start the trainer again from its last checkpoint, and let it send its weights before the first batch", servers, w.Version, err)
 		s.noteLostWeights(err)
 		s.run.Plan.Warnings.WarnAbout(notice.WeightsUpdate, servers, err.Error())
 		return false
 	}
 	s.noteLostWeights(nil)
-	s.run.Plan.Warnings.WarnEach(notice.WeightsReloaded, fmt.Sprintf("%s: a restart or another job had replaced the weights %q, so focus has loaded them again from %s", servers, w.Version, w.Path))
+	s.run.Plan.Warnings.WarnEach(notice.WeightsReloaded, fmt.Sprintf("%s: a restart, another job or a failed update had cost the weights %q, so focus has loaded them again from %s", servers, w.Version, w.Path))
 	return true
 }
 
 // reload gives w to the servers that have restarted, if the folder still has these weights.
 func (s *Session) reload(ctx context.Context, w Weights) error {
 	if w.Path == "" {
-		return errors.New("they did not come from update_weights")
+		return impossibleReload{errors.New("they did not come from update_weights")}
 	}
 	unchanged := func() error { return w.Stamp.Check(w.Path) }
 	if err := unchanged(); err != nil {
-		return fmt.Errorf("%w; a new folder for each update prevents that", err)
+		return impossibleReload{fmt.Errorf("%w; a new folder for each update prevents that", err)}
 	}
 	s.change(func() { s.reloading = true })
 	defer s.change(func() { s.reloading = false })

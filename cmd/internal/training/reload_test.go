@@ -143,6 +143,29 @@ func TestWeightsThatCannotBeProvenAreNotReloaded(t *testing.T) {
 	}
 }
 
+func TestAJobEndsAtOnceIfItsTrainerWaitsForWeightsThatOnlyItHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newRestartable()
+		s, _ := start(t, m.model, t.TempDir(), 0)
+		send := func(version rollout.PolicyVersion) {
+			require.NoError(t, s.Pause(t.Context()))
+			m.lost.Store(false)
+			require.NoError(t, s.Resume(Moved{Version: version}))
+		}
+		send("1")
+		m.lost.Store(true)
+		time.Sleep(10 * time.Minute)
+		send("2") // a trainer that was busy with its step can go on
+
+		m.lost.Store(true)
+		began := time.Now()
+		err := s.WithPolicy(t.Context(), func(policy.Policy) error { return s.await(t.Context(), func() bool { return false }) })
+		require.ErrorIs(t, err, blame.ErrStillGone)
+		require.ErrorContains(t, err, "start the trainer again")
+		require.Less(t, time.Since(began), time.Minute)
+	})
+}
+
 func TestAnUpdateWaitsOutAnOutage(t *testing.T) {
 	died := blame.Mark(blame.Gone, errors.New("it has died in the middle"))
 	away := blame.Mark(blame.Gone, fmt.Errorf("it is away: %w", policy.ErrWeightsKept))

@@ -83,6 +83,10 @@ type Session struct {
 	// reloading says that servers which have restarted load the weights again. lostWeightsErr says why some cannot.
 	reloading      bool
 	lostWeightsErr error
+	// strandedSince is the time from which the trainer has waited, with no server that has its weights and no group
+	// that has finished. It is zero otherwise.
+	strandedSince time.Time
+	habits        updateHabits
 	// playing has the groups that the engine has.
 	playing map[rollout.TaskID]*group
 	// calls has the open calls that play the trainer's own rows.

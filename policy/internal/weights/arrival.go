@@ -15,14 +15,28 @@ import (
 // Checksums do not cover a LoRA adapter.
 func (u *Update) usesChecksums() bool {
 	adapter := u.Checkpoint != nil && u.Checkpoint.Adapter
-	return u.Text != nil && !adapter && u.History.wantsChecksums()
+	// Without checksums, the next load of a server that has lost an update would look like a success.
+	return u.Text != nil && !adapter && (u.doubted || u.History.wantsChecksums())
 }
 
-// readChecksumsBefore gets the checksums of a paused server's old weights, unless they are known from the last update.
-func (r *replica) readChecksumsBefore(ctx context.Context) {
-	if r.update.usesChecksums() && r.sumsBefore == nil && !r.maySleep {
-		r.sumsBefore = r.readChecksums(ctx)
+// readChecksumsBefore gets the checksums of the paused servers' old weights, unless they are known from the last update.
+func (u *Update) readChecksumsBefore(ctx context.Context, all []*replica) {
+	if !u.usesChecksums() {
+		return
 	}
+	unknown := slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.sumsBefore != nil || r.maySleep })
+	together(ctx, unknown, "the request for checksums", func(r *replica, ctx context.Context) error {
+		r.sumsBefore = r.readChecksums(ctx)
+		return ctx.Err()
+	})
+}
+
+// readChecksumsAfter gets the checksums of the servers' new weights.
+func readChecksumsAfter(ctx context.Context, all []*replica) {
+	together(ctx, all, "the request for checksums", func(r *replica, ctx context.Context) error {
+		r.sumsAfter = r.readChecksums(ctx)
+		return ctx.Err()
+	})
 }
 
 // checkArrival stops each replica whose checksums prove that it has not loaded the checkpoint. All replicas are still
@@ -31,8 +45,8 @@ func (u *Update) checkArrival(ctx context.Context, all []*replica) {
 	if !u.usesChecksums() {
 		return
 	}
+	readChecksumsAfter(ctx, all)
 	each(all, func(r *replica) error {
-		r.sumsAfter = r.readChecksums(ctx)
 		if r.sumsAfter == nil && r.last.lostUpdate {
 			return r.refuseIf(ctx, errors.New("an earlier update has not arrived, and it gives no checksums that show this one; start it again"))
 		}

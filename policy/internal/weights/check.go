@@ -41,7 +41,7 @@ func (k *rank) unchanged() bool {
 // checkpoint. If the reference is nil, a rank whose logprobs have changed serves as the reference. One rank that fails
 // stops its whole replica, because all its ranks have one label.
 func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
-	each(all, func(r *replica) error {
+	together(ctx, all, "the request for logprobs", func(r *replica, ctx context.Context) error {
 		err := r.eachRank(func(k *rank) (err error) {
 			k.after, err = k.predictions(ctx)
 			return err
@@ -106,6 +106,12 @@ func (k *rank) compare(source string, want []prediction) error {
 func (r *replica) withdrawIf(ctx context.Context, why error) error {
 	if why == nil {
 		return nil
+	}
+	if r.label.Mark != "" {
+		// The replica gets no proof, and so no work. The others need not wait long for one that also hangs.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, answerLimit)
+		defer cancel()
 	}
 	if err := r.pause(ctx); err != nil {
 		return errors.Join(why, err)

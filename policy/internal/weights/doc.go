@@ -3,8 +3,8 @@
 // Invariants:
 //
 //  1. No server is paused before the checkpoint has been examined.
-//  2. One replica loads first. If it cannot, the others go on with the old weights. If it dies, a
-//     second one is tried.
+//  2. All replicas take each step at the same time, so their order does not matter. One that fails a step, or takes far
+//     longer for it than another one, takes no further step.
 //  3. A replica gets the new name while it is paused, so no token of the old weights has it.
 //     A process that has restarted since it loaded does not keep that name.
 //  4. A replica whose weights are in doubt stays paused, without the new name.
@@ -13,6 +13,7 @@
 //  7. A sleeping server gets the memory for its weights before the load, and that for its cache after it.
 //  8. Checksums stop a replica only with proof. That they are unchanged is none: a step may change nothing.
 //  9. A replica does not keep the new name if the files have changed while it read them.
+//  10. A replica gets no load while the request for an earlier one is open.
 //
 // It waits for no sample before it has resumed a server, so the same update also repairs one that stayed paused.
 //
@@ -28,6 +29,6 @@
 //   - It had the same checksums as another replica or rank, and now differs. Both fail, unless the checkpoint
 //     shows which is right. Replicas with different tensor parallelism are not compared.
 //
-// A training goes on asking for checksums while a replica that has lost an update has not proven a later one.
+// A training goes on asking for checksums while an update has a replica that has lost one, and has not proven one since.
 // Otherwise it stops asking when two updates have changed the checksums, or after eight updates.
 package weights

@@ -54,18 +54,19 @@ func (h *History) Metrics() map[string]float64 {
 }
 
 func (h *History) wantsChecksums() bool {
-	for _, o := range h.servers {
-		if o.lostUpdate {
-			return true // without checksums, this server's next load would look like a success
-		}
-	}
 	return h.changes < enoughChanges && h.hashed < maxHashedUpdates
 }
 
 // remember stores each server's checksums and logprobs for the next update. A server that has failed in another way
 // than by its checksums may have any weights, so nothing about its weights is stored.
 func (u *Update) remember(all []*replica) {
+	earlier := u.History.servers
 	u.History.servers = map[string]observation{}
+	for name, o := range earlier {
+		if o.lostUpdate { // a server that is left out of this update still has to prove its next one
+			u.History.servers[name] = o
+		}
+	}
 	for _, r := range all {
 		o := observation{timeouts: r.last.timeouts}
 		switch {

@@ -79,9 +79,9 @@ func logprobsOf(all []prediction) []float64 {
 const maxReference = 1 << 30
 
 // reference loads the checkpoint into the local engine, with which the servers are compared. It returns nil if that
-// engine cannot run the checkpoint.
+// engine cannot run the checkpoint, or if a reload can compare its servers with the last update.
 func (u *Update) reference(ctx context.Context) (*tinylm.Engine, error) {
-	if u.Text == nil || u.Checkpoint.Adapter || u.Checkpoint.Bytes > maxReference {
+	if u.Text == nil || u.expected != nil || u.Checkpoint.Adapter || u.Checkpoint.Bytes > maxReference {
 		return nil, nil
 	}
 	m, err := tinylm.Load(u.Checkpoint.Folder)

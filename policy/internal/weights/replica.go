@@ -70,6 +70,7 @@ func (u *Update) replicas(ctx context.Context) (all []*replica) {
 		if !slices.ContainsFunc(all, func(known *replica) bool { return known.conn.Name == r.conn.Name }) {
 			r.last = u.History.servers[r.conn.Name]
 			r.sumsBefore = r.last.sums
+			u.doubted = u.doubted || r.last.lostUpdate
 			all = append(all, r)
 		}
 	}
@@ -133,7 +134,6 @@ var (
 	errRefused   = errors.New("refused")
 	errKey       = errors.New("key rejected")
 	errNotReady  = errors.New("not ready yet")
-	errNotTried  = errors.New("was not tried")
 	errRestarted = errors.New("it has restarted during the update")
 )
 

@@ -32,9 +32,15 @@ func (u Update) Begin(ctx context.Context) {
 
 // CheckSent examines weights that a trainer has sent to the servers by itself. It needs no Checkpoint, and changes no
 // server. Only the trainer knows whether its weights have changed, so the only error is that the servers no longer
-// agree.
+// agree. If some server has passed, u.OnFailed gets each one that has failed.
 func (u Update) CheckSent(ctx context.Context) error {
 	all := u.observe(ctx)
+	sampled := slices.ContainsFunc(withoutError(all), func(r *replica) bool { return r.ranks != nil })
+	for _, r := range all {
+		if sampled && r.err != nil && !r.routed && u.OnFailed != nil {
+			u.OnFailed(r.listed, r.err)
+		}
+	}
 	copies := copiesOf(all...)
 	for _, r := range all {
 		if err := r.checkAgainstPeers(copies); err != nil {
@@ -54,17 +60,12 @@ func (u *Update) observe(ctx context.Context) []*replica {
 	// Use a new cache salt, because a trainer need not empty the prefix cache when it sends weights.
 	u.salt = rand.Text()
 	all := u.replicas(ctx)
-	each(all, func(r *replica) error {
-		if err := r.predictIfAwake(ctx); err != nil {
-			return err
-		}
+	each(all, func(r *replica) error { return r.predictIfAwake(ctx) })
+	if u.usesChecksums() {
 		// Ask for checksums only after a prediction has shown that the weights are in memory. SGLang 1.0.1 holds the
 		// request while its cache sleeps.
-		if r.ranks != nil && !r.servesAdapter && u.usesChecksums() {
-			r.sumsAfter = r.readChecksums(ctx)
-		}
-		return nil
-	})
+		readChecksumsAfter(ctx, slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.ranks == nil || r.servesAdapter }))
+	}
 	return all
 }
 

@@ -41,6 +41,9 @@ func (r *replica) findModel(ctx context.Context) error {
 
 // identify finds out what kind of server a replica is, and returns an error if that server cannot take the checkpoint.
 func (r *replica) identify(ctx context.Context) error {
+	if err := r.update.Late.await(ctx, r.conn.Name); err != nil {
+		return err
+	}
 	err := r.findModel(ctx)
 	if err != nil {
 		return err
@@ -145,7 +148,7 @@ func (r *replica) loadAndLabel(ctx context.Context, withHead string) error {
 	case errors.Is(err, errNoRoute) && !r.wasPaused && !r.maySleep:
 		// The server has not begun to load, so it can go on with its old weights.
 		return errors.Join(err, r.setLabel(ctx, r.oldVersion), r.resume(ctx))
-	case died(err):
+	case died(err), err != nil && ctx.Err() != nil:
 		return err
 	case err != nil:
 		if markFirst {
@@ -204,13 +207,20 @@ func (r *replica) awaitIdle(ctx context.Context) error {
 // unnamed returns a label without a version name, for a server whose weights may be old, new or mixed.
 func unnamed() string { return Label{Mark: NewMark(), Trained: true}.String() }
 
+// load makes a paused server read the checkpoint. The server may go on with that after ctx has ended.
 func (r *replica) load(ctx context.Context, withHead string) error {
-	folder := r.update.Checkpoint.Folder
-	switch {
-	case r.sglang():
+	if r.sglang() {
 		if err := r.awaitIdle(ctx); err != nil {
 			return err
 		}
+	}
+	return r.update.Late.send(ctx, r.conn.Name, func(ctx context.Context) error { return r.requestLoad(ctx, withHead) })
+}
+
+func (r *replica) requestLoad(ctx context.Context, withHead string) error {
+	folder := r.update.Checkpoint.Folder
+	switch {
+	case r.sglang():
 		return r.post(ctx, "/update_weights_from_disk", object{"model_path": folder, "weight_version": r.label.String(), "flush_cache": true})
 	case r.update.Checkpoint.Adapter:
 		if err := r.update.mayChangeServers(); err != nil {
@@ -230,6 +240,8 @@ func (r *replica) load(ctx context.Context, withHead string) error {
 // setLabel sets the version name of a server's weights, unless they have it already, and checks that the server reports
 // it.
 func (r *replica) setLabel(ctx context.Context, version string) error {
+	ctx, cancel := context.WithTimeout(ctx, pauseLimit)
+	defer cancel()
 	if now, err := r.version(ctx); err == nil && now == version {
 		return nil
 	}
@@ -244,6 +256,8 @@ func (r *replica) setLabel(ctx context.Context, version string) error {
 }
 
 func (r *replica) resume(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, pauseLimit)
+	defer cancel()
 	if r.sglang() {
 		return r.post(ctx, "/continue_generation", object{})
 	}

@@ -19,7 +19,7 @@ import (
 	"focus/rollout"
 )
 
-// timeLimit is the time for pausing, loading and checking all replicas.
+// timeLimit is the default of [Update.TimeLimit], and the time after which a late load counts as lost.
 const timeLimit = 30 * time.Minute
 
 // Update loads a new checkpoint into running servers.
@@ -47,6 +47,8 @@ type Update struct {
 	// OnLoaded is set under a trainer, and is nil otherwise. With it, each label gets a mark that is unique to this
 	// update and its server. It is called before the release, with the label of each server that has the weights.
 	OnLoaded func(map[string]Label)
+	// OnFailed is called by [Update.CheckSent] with the address of a server, and why it has failed. It may be nil.
+	OnFailed func(address string, why error)
 	// Unchanged returns an error if the files of the checkpoint are not those that Version names. It is called after the
 	// servers have read them. It may be nil.
 	Unchanged func() error
@@ -56,6 +58,10 @@ type Update struct {
 	Locate func(ctx context.Context, name string) string
 	// History has what the earlier updates of the policy have observed. [Update.Run] also works without it.
 	History *History
+	// TimeLimit is the time for pausing, loading and checking all replicas. 0 is half an hour.
+	TimeLimit time.Duration
+	// Late has the loads that earlier updates have given up on, and takes those of this one. It may be nil.
+	Late *LateLoads
 	// Warnings receives the warnings of the update. It may be nil.
 	Warnings *notice.Channel
 
@@ -64,7 +70,9 @@ type Update struct {
 	// salt, if it is set, is the cache salt of the requests for predictions, so that they use no old entry of the
 	// prefix cache.
 	salt string
-	// again is set by [Update.RunAgain]. expected has the predictions of a server after the last update, or is nil.
+	// doubted says that one of the servers has lost an earlier update, and has not proven a later one.
+	doubted bool
+	// again is set by [Update.Again]. expected has the predictions of a server after the last update, or is nil.
 	again    bool
 	expected []prediction
 }
@@ -79,8 +87,12 @@ func (u *Update) warn(code notice.Code, subject, text string) {
 // [policy.ErrWeightsKept] if no server was touched.
 func (u Update) Run(ctx context.Context) error {
 	u.History = cmp.Or(u.History, &History{})
+	if u.Late == nil {
+		u.Late = new(LateLoads)
+		defer u.Late.Close()
+	}
 	all := u.replicas(ctx)
-	each(all, func(r *replica) error { return r.identify(ctx) })
+	together(ctx, all, "the questions about its state", (*replica).identify)
 	if len(withoutError(all)) == 0 {
 		return Kept(u.outcome(all))
 	}
@@ -110,7 +122,7 @@ func (u Update) Run(ctx context.Context) error {
 		// From here on the update is not cancelled: servers would stay paused, or have a part of the weights.
 		ctx = context.WithoutCancel(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeLimit)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(u.TimeLimit, timeLimit))
 	defer cancel()
 	return u.apply(ctx, all, withHead, reference)
 }
@@ -121,20 +133,17 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 	if u.Hold != nil {
 		drain, release = u.Hold(ctx)
 	}
-	each(all, func(r *replica) error { return r.pause(ctx) })
+	together(ctx, all, "the pause", (*replica).pause)
 	if len(withoutError(all)) == 0 {
 		release()
 		return Kept(u.outcome(all))
 	}
 	drain()
-	each(all, func(r *replica) error {
-		r.readChecksumsBefore(ctx)
-		return nil
-	})
-	swap(ctx, withoutError(all), withHead)
+	u.readChecksumsBefore(ctx, all)
+	together(ctx, all, "the load", func(r *replica, ctx context.Context) error { return r.loadAndLabel(ctx, withHead) })
 	u.checkFiles(ctx, all)
 	u.checkArrival(ctx, all)
-	each(all, func(r *replica) error { return r.wakeAndResume(ctx) })
+	together(ctx, all, "the end of the pause", (*replica).wakeAndResume)
 	if u.OnLoaded != nil && u.Text != nil {
 		// The check comes before requests are let through again, so that a trainer gets no reply from weights that fail
 		// the check.
@@ -167,29 +176,6 @@ func (u *Update) checkFiles(ctx context.Context, all []*replica) {
 	}
 }
 
-// swap loads the new weights into the paused replicas, and gives them their version name.
-func swap(ctx context.Context, paused []*replica, withHead string) {
-	load := func(r *replica) error { return r.loadAndLabel(ctx, withHead) }
-	first, others := paused[0], paused[1:]
-	// One replica loads first, so that a bad checkpoint leaves the others working. If it dies, the cause may
-	// be its machine, so a second one is tried.
-	first.err = load(first)
-	if died(first.err) && len(others) > 0 {
-		first, others = others[0], others[1:]
-		first.err = load(first)
-	}
-	if first.err != nil {
-		each(others, func(r *replica) error {
-			if r.wasPaused {
-				return fmt.Errorf("%w, and is paused as before", errNotTried)
-			}
-			return errors.Join(fmt.Errorf("%w, and goes on with its old weights", errNotTried), r.resume(ctx))
-		})
-		return
-	}
-	each(others, load)
-}
-
 // died reports whether err says that a server has gone away, and not that it refuses.
 func died(err error) bool {
 	return errors.Is(err, policy.ErrNoServer) || errors.Is(err, errNotReady) || errors.Is(err, errRestarted)
@@ -198,8 +184,8 @@ func died(err error) bool {
 // inOutage reports whether an update has failed only because servers were away, so that it may succeed later.
 func inOutage(all []*replica) bool {
 	return !slices.ContainsFunc(all, func(r *replica) bool {
-		away := died(r.err) || errors.Is(r.err, context.DeadlineExceeded) || blame.Of(r.err) == blame.Gone
-		return r.err != nil && !away && !errors.Is(r.err, errNotTried)
+		away := died(r.err) || errors.Is(r.err, errSilent) || errors.Is(r.err, context.DeadlineExceeded) || blame.Of(r.err) == blame.Gone
+		return r.err != nil && !away
 	})
 }
 
@@ -237,12 +223,14 @@ func (u Update) outcome(all []*replica) error {
 		}
 		return err
 	}
-	return Partial{err}
+	return Partial{Err: err}
 }
 
 // Partial is the error of an update that only some replicas took. The job can go on with these, because no router sends
 // work to the others.
-type Partial struct{ error }
+type Partial struct{ Err error }
+
+func (p Partial) Error() string { return p.Err.Error() }
 
 // Kept marks the error of an update that has changed no server, so that the old weights are still in use.
 func Kept(err error) error { return fmt.Errorf("%w; %w", err, policy.ErrWeightsKept) }

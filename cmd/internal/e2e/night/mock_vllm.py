@@ -15,6 +15,8 @@ from moments import reach
 
 Json = dict[str, Any]
 WINDOW = 8192
+# The beginnings of the routes that hang in each illness.
+HANGING = {"silence": ("/",), "jam": ("/v1/completions", "/pause", "/abort_requests"), "stall": ("/collective_rpc",)}
 
 
 class Server(ThreadingHTTPServer):
@@ -25,9 +27,17 @@ class Server(ThreadingHTTPServer):
         self.weights = model.FIRST_WEIGHTS
         self.version = "default"
         self.is_paused = False
+        self.illness = ""
         self.changed = threading.Condition()
 
     def answer(self, path: str, request: Json) -> tuple[int, Json]:
+        with self.changed:
+            if path == "/night":
+                self.illness = request.get("illness", self.illness)
+                self.changed.notify_all()
+                return 200, {"weights": self.weights, "is_paused": self.is_paused}
+            # A request that has hung is still obeyed, long after its time.
+            self.changed.wait_for(lambda: not path.startswith(HANGING.get(self.illness, ())))
         match path.partition("?")[0]:
             case "/v1/completions":
                 return self.complete(request)
@@ -45,6 +55,8 @@ class Server(ThreadingHTTPServer):
                 with self.changed:
                     self.is_paused = path.startswith("/pause")
                     self.changed.notify_all()
+            case "/collective_rpc" if self.illness == "unmount":
+                return 500, {"error": {"message": "No such file or directory"}}
             case "/collective_rpc" if request["method"] == "reload_weights":
                 self.weights = model.load(Path(request["kwargs"]["weights_path"]))
                 reach("update")

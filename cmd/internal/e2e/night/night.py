@@ -98,6 +98,7 @@ class Night:
 
     def start(self) -> None:
         ports = [self.reserve_port(), self.reserve_port()]
+        self.server_ports = list(ports)
         self.write_job(ports)
         self.servers = [self.pod(f"server-{i}", sys.executable, HERE / "mock_vllm.py", ports[i]) for i in range(2)]
         if any(fault.needs_nats for fault in self.faults):
@@ -233,6 +234,9 @@ class Night:
     def strike(self, fault: plan.Fault, draw: random.Random) -> None:
         moment = self.hold_at(fault.moment)
         print(f"step {self.step}: {fault}", flush=True)
+        if fault.action in plan.ILLNESSES:
+            self.sicken(fault.action, moment, draw)
+            return
         pods = self.victims(fault.target, moment, draw)
         self.wait_until(lambda: all(pod.pids() for pod in pods), "the victims run")
         if (fault.target, fault.moment) == ("servers", "tool"):
@@ -267,6 +271,20 @@ class Night:
         self.train_for(3 if fault.target == "nats" else 1)
         for pod in pods:
             pod.has_machine.set()
+
+    def sicken(self, illness: str, moment: Json, draw: random.Random) -> None:
+        """The training must go on without one replica, which must get the weights without an update once it is healed."""
+        sick, healthy = draw.sample(self.server_ports, 2)
+        # An earlier fault may have left a replica without the weights.
+        self.wait_until(lambda: all(map(listens, self.server_ports)), "the servers start")
+        self.wait_until(lambda: tell(sick) == tell(healthy), "the replicas agree")
+        tell(sick, illness=illness)
+        moment["go"].set()
+        self.train_for(2)
+        held = self.hold_at("updated")
+        tell(sick, illness="")
+        self.wait_until(lambda: tell(sick) == tell(healthy), "the healed replica has the newest weights")
+        held["go"].set()
 
     def suspend(self, pids: list[int], moment: Json) -> None:
         send(pids, signal.SIGSTOP)
@@ -343,6 +361,12 @@ class Night:
             holder.close()
         self.listener.shutdown()
         self.listener.server_close()
+
+
+def tell(port: int, **order: str) -> object:
+    """Sends an order to the mock of a server, and returns which weights it has and whether it is paused."""
+    with DIRECT.open(f"http://127.0.0.1:{port}/night", json.dumps(order).encode()) as answer:
+        return json.load(answer)
 
 
 def listens(port: int) -> bool:

@@ -7,6 +7,8 @@ from typing import NamedTuple
 MOMENTS = ("step", "tool", "batch", "update", "updated")
 TARGETS = ("trainer", "focus", "worker", "servers", "nats")
 ACTIONS = ("kill", "suspend", "restart")
+# These happen to one replica, which stays up: it answers nothing, its engine hangs, its load hangs, or its load fails.
+ILLNESSES = ("silence", "jam", "stall", "unmount")
 
 
 class Fault(NamedTuple):
@@ -49,6 +51,8 @@ def faults(seed: int) -> list[Fault]:
     others = [one for one in chosen if not one.needs_nats]
     draw.shuffle(others)
     halves = [of_nats + others[:5], others[5:]]
+    sick = [Fault(illness, "replica", "batch") for illness in draw.sample(ILLNESSES, len(ILLNESSES))]
+    halves = [halves[0] + sick[:2], halves[1] + sick[2:]]
     for half in halves:
         draw.shuffle(half)
         # The first fault comes before the first checkpoint, when the servers already have new weights.
@@ -61,4 +65,5 @@ def steps(plan: list[Fault]) -> int:
     # The groups of two steps may be ready before the next tool call. The script also watches some faults for longer.
     waits_for_call = sum(2 for one in plan if one.moment == "tool")
     is_watched = sum(2 for one in plan if one.needs_nats or (one.target, one.moment) == ("servers", "tool"))
-    return 2 * len(plan) + waits_for_call + is_watched + 3
+    is_sick = sum(2 for one in plan if one.action in ILLNESSES)
+    return 2 * len(plan) + waits_for_call + is_watched + is_sick + 3

@@ -55,4 +55,5 @@ class Plans(unittest.TestCase):
             faults = plan.faults(seed) + plan.faults(seed + 1)
             kinds = {(fault.action, fault.target) for fault in faults}
             self.assertLessEqual(set(itertools.product(plan.ACTIONS, plan.TARGETS)), kinds)
+            self.assertLessEqual({(illness, "replica") for illness in plan.ILLNESSES}, kinds)
             self.assertIn("update", {fault.moment for fault in faults})

@@ -1,0 +1,73 @@
+package weights
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/policy/internal/dialect"
+)
+
+// hanging is a server that never answers on one route.
+type hanging struct {
+	*gpu
+	route string
+}
+
+func (h hanging) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path != h.route {
+		return h.gpu.RoundTrip(r)
+	}
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
+func TestAnUpdateGoesOnWithoutAReplicaThatHangsInAnyStep(t *testing.T) {
+	folder := plain(t, 2)
+	for sglang, routes := range map[string]string{
+		"":      "/v1/models /pause /weight_checker /collective_rpc /update_weight_version /resume /v1/completions",
+		"1.0.1": "/get_model_info /pause_generation /resume_memory_occupation /flush_cache /update_weights_from_disk /weights_checker /continue_generation /generate",
+	} {
+		for route := range strings.FieldsSeq(routes) {
+			for place := range 2 {
+				t.Run(fmt.Sprint(route, place), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						servers := []*gpu{{sglang: sglang}, {sglang: sglang}}
+						u := updateOf(t, servers...)
+						conn, err := dialect.NewConn("http://127.0.0.1:9", hanging{servers[place], route})
+						require.NoError(t, err)
+						u.Servers[place] = conn
+						began := time.Now()
+						require.ErrorAs(t, run(t, u, folder), new(Partial))
+						require.Less(t, time.Since(began), 20*time.Second)
+						require.EqualValues(t, 2, servers[1-place].weight)
+						require.False(t, servers[1-place].paused)
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestAReplicaThatSendsNoLogprobsAfterATrainersUpdateHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stuck := &gpu{}
+		u := updateOf(t, stuck, &gpu{})
+		conn, err := dialect.NewConn("http://127.0.0.1:9", hanging{stuck, "/v1/completions"})
+		require.NoError(t, err)
+		u.Servers[0] = conn
+		var failed []string
+		u.OnFailed = func(address string, _ error) { failed = append(failed, address) }
+		require.NoError(t, u.CheckSent(t.Context()))
+		require.Equal(t, []string{conn.Name}, failed)
+
+		u.Servers = u.Servers[:1]
+		require.NoError(t, u.CheckSent(t.Context()))
+		require.Len(t, failed, 1, "if all are silent, the trainer may resume them later")
+	})
+}
