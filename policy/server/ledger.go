@@ -43,7 +43,7 @@ func (l *ledger) state(r *replica) (string, error) {
 		return policy.ServerJoining, r.down
 	case r.down != nil:
 		return policy.ServerDown, r.down
-	case r.recovery.sick:
+	case r.recovery.sick, l.isBehind(r):
 		return policy.ServerStale, errSick
 	case w.training != nil:
 		// The label alone is not enough: a trainer can change the weights and leave their name.

@@ -174,6 +174,9 @@ func (s *Session) Ready(ctx context.Context) error { return s.await(ctx, func() 
 // End says that the job has ended, with an error or nil. All calls return then.
 func (s *Session) End(err error) {
 	s.change(func() {
+		if errors.Is(err, ErrEnded) && s.ended != nil {
+			return // the session has ended the job, and knows why
+		}
 		s.ended = ErrEnded
 		if err != nil {
 			s.ended = fmt.Errorf("%w: %w", ErrEnded, err)
