@@ -29,6 +29,7 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
             )
         if following.fold:
             check_fold(found, job, rollout, reply, following)
+            found.met["folds of a program"] += rollout.env in ("program", "agents")
     if rollout.env != "tools" and "python" not in rollout.managers:
         check_open_request(found, job, rollout)
     if "mask_observations" in rollout.managers:
@@ -56,6 +57,8 @@ def check_open_request(found: Findings, job: Job, rollout: Rollout) -> None:
 
 def paid_steps(rollout: Rollout) -> int:
     """A fold costs a step, however many turns it has. So does a cut by keep_recent. Masking is free."""
+    if rollout.env in ("program", "agents"):
+        return 0  # only its requests are steps
     paid = 0 if rollout.fold_keys.get("no_step") else rollout.given_folds + len(rollout.folds)
     if "keep_recent" in rollout.managers and not rollout.managers["keep_recent"]["no_step"]:
         paid += rewrites_before(rollout.last)

@@ -56,8 +56,7 @@ def check_tokens(found: Findings, rollout: Rollout, episode: Episode) -> None:
     found.equal("typed tokens", episode.tokens, sum(turn.length for turn in rollout.turns))
     places = groupby(rollout.turns, lambda turn: turn.fold)
     asked = [sum(turn.length for turn in turns) for fold, turns in places if fold]
-    is_program = rollout.env in ("program", "agents")  # its notes answer no manager
-    found.equal("typed questions", list(map(sum, episode.question_tokens)), [] if is_program else asked)
+    found.equal("typed questions", list(map(sum, episode.question_tokens)), asked)
 
 
 def check_turn(found: Findings, job: Job, turn: Turn, reply: Reply) -> None:

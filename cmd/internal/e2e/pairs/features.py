@@ -92,9 +92,7 @@ def between(left: str, right: str) -> set[Pair]:
 
 # focus refuses these pairs before the first rollout. `run.py --refused` fails once one of them plays.
 REFUSED = {
-    *between(
-        "env=program,agents", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list,python"
-    ),
+    *between("env=program,agents", "context=context_tools"),
     *between("env=program,agents", "segments=steps,tokens,stop"),
     *between("env=program,agents", "workspace=yes"),
     *between("env=program,agents", "search=pairs,tree_grpo,treepo,arpo,beam,puct,rewind,until_solved,python,roulette"),
@@ -123,6 +121,10 @@ IDLE = {
     *between("workspace=yes", "context=append_only,prefix_summary,keep_recent,context_tools,mask_observations,python"),
     # Without segments it never acts inside a reply. A job that the stage repeats has this pair.
     *between("context=python", "segments=no"),
+    # A program's folds never cost a step. focus refuses user/manager.py for it, which writes and acts, and the background.
+    *between("env=program,agents", "no_step=yes"),
+    *between("env=program,agents", "context=python"),
+    *between("env=program,agents", BACKGROUND),
     *between("branching=replay", "env=single,program,agents"),
     *between("step_text=reply", "env=single,tools,program,agents"),
     *between("forms=objects", "env=single,program,agents,step_raises,step_zero"),
@@ -138,12 +140,8 @@ IDLE = {
     # These follow from the pairs above.
     *between(OFFERS, "segments=steps"),
     *between(OFFERS, "step_text=reply"),
-    *between("in_place=yes,guided", "env=program,agents"),
-    *between("no_step=yes", "env=program,agents"),
-    *between("subclass=yes", "env=program,agents"),
     *between("subclass=yes", "segments=steps"),
     *between("subclass=yes", BACKGROUND),
-    *between(BACKGROUND, "env=program,agents"),
     *between(BACKGROUND, "segments=steps"),
     *between(BACKGROUND, "workspace=yes"),
     *between(BACKGROUND, "in_place=guided"),

@@ -202,7 +202,7 @@ def agent_keys(f: Features, env: str, context: Managers) -> Json:
         keys["stop"] = ["</m>"]
     if context.get("python", {}).get("args", {}).get("discards"):
         keys["max_fold_failures"] = 99
-    elif env not in ("program", "agents"):
+    elif env not in ("program", "agents") or context:
         keys["max_fold_failures"] = 1  # the oracle cannot know whether a context has room to go on unfolded
     if f["loops"] == "yes":
         keys["max_repeated_tokens"] = model.LOOP_TOKENS

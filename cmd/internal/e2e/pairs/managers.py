@@ -33,7 +33,7 @@ def tight_window(f: Features) -> int:
 
 
 def compacting(f: Features, window: int, seed: int) -> Managers:
-    most = 400 + tool_tokens(f)
+    most = (300 if f["env"] == "agents" else 400) + tool_tokens(f)  # each of two agents has half of the turns
     trigger = {"kind": "prompt_tokens", "max": most}
     step = {"no_step": f["no_step"] == "yes"}
     notes = {"max_reply_tokens": NOTES_TOKENS, "in_place": f["in_place"] == "yes", **step}

@@ -346,8 +346,11 @@ def rollout_of(job: Job, rows: list[Json]) -> Rollout:
     source = rows[-1]["info"]["task"].get("source", "a")
     turns = [turn for row in rows for turn in turns_of(job, row)]
     if job.envs[source] == "agents":
-        # x begins each round.
-        turns.sort(key=lambda turn: (turn.prompt.count(tokens.REPLY), "You are o" in turn.prompt))
+        # x begins each round, and a fold belongs to the round of the next reply.
+        rounds = {}
+        for own in grouped(sorted(turns, key=lambda turn: turn.info["turn"]), lambda turn: turn.agent).values():
+            rounds |= {turn: sum(not earlier.fold for earlier in own[:at]) for at, turn in enumerate(own)}
+        turns.sort(key=lambda turn: (rounds[turn], turn.agent == "o", turn.info["turn"]))
     else:
         turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
     rollout = Rollout(

@@ -51,6 +51,7 @@ EVENTS = [
     "exported targets",
     "folds in place by list",
     "folds in place by summarize",
+    "folds of a program",
     "folds retold for lack of room",
     "folds that max_folds prevents",
     "functions of sub-agents",

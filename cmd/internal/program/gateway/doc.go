@@ -35,6 +35,9 @@
 //
 // Locks are taken in this order: otherCalls, scheduler, lifecycle, and last counter or waitTime.
 //
+// With a context manager, the model sees a view of each history (view.go). The scheduler makes it before a reply
+// (viewsteps.go) or a count of tokens (viewcount.go), with the agent's own loop (folder.go). viewlog.go stores its folds.
+//
 // When the session has ended, rolloutBuilder (finish.go) builds the rollout: fold.go finds the folds, unused.go the
 // replies that are not trained, steps.go the agents without history, mainchoice.go and agents.go the conversation that
 // rewards read, branch.go the branch points, rows.go the rows, and episode.go the order of time.
@@ -112,6 +115,10 @@
 //     and [Plays] has the rollout played again from the log. A program that races requests then gets their replies at
 //     the same moment. Only a known agent may leave a request in the background of other turns.
 //  27. A second name for the trained policy stops the job, unless the job says what each of the names means.
+//  28. A context manager changes only prompts. Matching, the main conversation and rewards read the program's history.
+//     A request continues the view of the newest reply that its history has in its place, so an edit loses the views
+//     below it. Equal requests share one fold. Its notes are trained if a trained reply has read them, or if they have
+//     left the request without a reply.
 //
 // # Use
 //
