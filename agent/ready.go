@@ -5,10 +5,11 @@ import (
 	"errors"
 
 	"focus/internal/fault/blame"
-	"focus/internal/turn/programenv"
 	"focus/policy"
 	"focus/rollout"
 )
+
+var errWritten = errors.New("the player renders its prompts itself, so a context manager cannot write into them: add the text to the messages instead")
 
 // Ready lets the context managers fold s until a reply is due. It is the first half of a step, for a player that
 // renders the prompt itself and then calls [Agent.Take]. It applies no limit of steps. spent is how much of
@@ -46,7 +47,7 @@ func (a *Agent) Ready(ctx context.Context, e *Expansion, s rollout.State, spent 
 		}
 	}
 	if pending := a.pendingTextOf(&s); pending.say != nil || pending.text != "" {
-		return s, blame.Mark(blame.Job, programenv.ErrWrites)
+		return s, blame.Mark(blame.Job, errWritten)
 	}
 	return s, nil
 }

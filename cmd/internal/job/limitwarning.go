@@ -84,9 +84,7 @@ func (s *Source) cutAdvice(t *tally.Tally) string {
 // fullContextAdvice says what keeps the rollouts of the source within the model's window.
 func (s *Source) fullContextAdvice() string {
 	switch {
-	case s.Plan.hasProgram():
-		return "Let the program compact its conversation earlier"
-	case !s.MultiTurn && !s.HasTools:
+	case !s.MultiTurn && !s.HasTools && !s.Plan.hasProgram():
 		return "The task and its reply fill the model's window, so give the model a larger one"
 	case contexts.Manages(s.agent.Context):
 		return "They fill the model's window: let `context` fold earlier, as in `focus help folds`"

@@ -33,7 +33,8 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
     if rollout.env != "tools" and "python" not in rollout.managers:
         check_open_request(found, job, rollout)
     if "mask_observations" in rollout.managers:
-        check_masks(found, job, rollout)
+        for agent in sorted({turn.agent for turn in rollout.turns}):
+            check_masks(found, job, rollout, rollout.replies_of(agent))
     if "workspace" in rollout.managers:
         check_workspace(found, rollout)
     if "max_folds" in rollout.fold_keys:
@@ -171,9 +172,9 @@ def check_place(found: Findings, job: Job, rollout: Rollout, before: Turn, fold:
         found.met["moves within a fold"] += any('"move"' in turn.text for turn in fold)
 
 
-def shown_results(rollout: Rollout, number: int) -> dict[int, str]:
+def shown_results(rollout: Rollout, replies: list[Reply], number: int) -> dict[int, str]:
     """Returns the results in the prompt of a reply, by the number of the reply that each has answered."""
-    pieces = rollout.replies[number].turns[0].prompt.rpartition(model.FIRST_WORDS)[2].split(tokens.REPLY)[1:]
+    pieces = replies[number].turns[0].prompt.rpartition(model.FIRST_WORDS)[2].split(tokens.REPLY)[1:]
     shown = {}
     for earlier, piece in enumerate(pieces, number - len(pieces)):
         role, _, content = piece.partition(tokens.START)[2].partition(tokens.END)[0].partition("\n")
@@ -182,19 +183,19 @@ def shown_results(rollout: Rollout, number: int) -> dict[int, str]:
     return shown
 
 
-def check_masks(found: Findings, job: Job, rollout: Rollout) -> None:
+def check_masks(found: Findings, job: Job, rollout: Rollout, replies: list[Reply]) -> None:
     keys = rollout.managers["mask_observations"]
     masked: list[int] = []
-    for number, reply in enumerate(rollout.replies):
+    for number, reply in enumerate(replies):
         if not reply.turns:
             continue
-        shown = shown_results(rollout, number)
+        shown = shown_results(rollout, replies, number)
         as_before = [i for i in masked if i in shown]
         all_old = list(shown)[: -keys["keep"]]
         masked = [i for i, content in shown.items() if content == PLACEHOLDER]
         allowed = [as_before, all_old]
         if "keep_tools" in keys:
-            spared = [i for i in shown if rollout.replies[i].observation]
+            spared = [i for i in shown if replies[i].observation]
             found.need("spared results", not set(masked) & set(spared), f"before reply {number}, {masked} are masked")
             allowed = [masked]  # only the errors of other calls can go
         elif keys["trigger"]["kind"] == "turns":
@@ -206,9 +207,9 @@ def check_masks(found: Findings, job: Job, rollout: Rollout) -> None:
             allowed = [all_old[:count] for count in range(len(all_old) + 1)]
         found.need("masked results", masked in allowed, f"before reply {number} are {masked}, not one of {allowed}")
         for i, content in shown.items():
-            if i not in masked and rollout.replies[i].observation:
+            if i not in masked and replies[i].observation:
                 found.equal(
-                    "results beside masked ones", tokens.without_special(content), rollout.replies[i].observation
+                    "results beside masked ones", tokens.without_special(content), replies[i].observation
                 )
         found.met["masked results"] += len(masked)
 

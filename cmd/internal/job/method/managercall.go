@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"strconv"
 
+	"focus/cmd/internal/program/programenv"
 	contexts "focus/context"
 	"focus/env/python"
 	"focus/internal/resume/replies"
 	"focus/internal/turn/branchdata"
 	"focus/internal/turn/giventext"
-	"focus/internal/turn/programenv"
 	"focus/rollout"
 	"focus/search"
 )

@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"focus/cmd/internal/program/programenv"
 	contexts "focus/context"
 	"focus/internal/turn/giventext"
 	"focus/internal/turn/pairing"
-	"focus/internal/turn/programenv"
 	"focus/rollout"
 )
 

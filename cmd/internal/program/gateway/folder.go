@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"focus/agent"
+	"focus/cmd/internal/program/programenv"
 	contexts "focus/context"
-	"focus/internal/turn/programenv"
 	"focus/rollout"
 )
 
