@@ -95,7 +95,7 @@ REFUSED = {
     *between("env=program,agents", "context=context_tools"),
     *between("env=program,agents", "segments=steps,tokens,stop"),
     *between("env=program,agents", "workspace=yes"),
-    *between("env=program,agents", "search=pairs,tree_grpo,treepo,arpo,beam,puct,rewind,until_solved,python,roulette"),
+    *between("env=program,agents", "search=treepo,arpo,beam,puct,python,roulette"),
     *between("search=roulette", "credit=mistake,all,distill,python"),
     *between("env=program,agents,single", "start=column,own"),
     *between("env=program,agents", "prefill=yes"),
