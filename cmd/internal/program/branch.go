@@ -12,6 +12,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway"
+	"focus/internal/resume/replies"
 	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )
@@ -30,8 +31,9 @@ type branchRecord struct {
 // branchPoint is a place in a rollout at which a branch can start. A checkpoint keeps it in State.Env.
 type branchPoint struct {
 	*branchRecord
-	// turns has the turns of the checkpoint, and then the turn that a branch samples again.
+	// turns has the turns of the checkpoint, and then the first turn that a branch samples again.
 	turns []*rollout.Turn
+	fork  gateway.Fork
 }
 
 // branchPointOf returns the branch point of an expansion, or nil at the root.
@@ -48,7 +50,7 @@ func (p *branchPoint) past() gateway.Past {
 	if p == nil {
 		return gateway.Past{}
 	}
-	return gateway.Past{Turns: p.turns, Record: p.Gateway}
+	return p.Gateway.PastAt(p.turns, p.fork)
 }
 
 // parentState returns the hashes of the parent's files at the branch point, and the time that its program had spent by
@@ -59,7 +61,7 @@ func (p *branchPoint) parentState() (files map[string]string, spent time.Duratio
 		// Each record has only what has changed since the one before.
 		maps.Copy(files, n.Files)
 		spent = n.Time
-		if n.Reply == p.Gateway.Turns[len(p.turns)-1].ID {
+		if n.Reply == p.fork.Record.ID {
 			break
 		}
 	}
@@ -104,11 +106,25 @@ func (p *Player) playPast(ctx context.Context, x agent.Expansion) ([]agent.Check
 }
 
 // requests counts the replies that the program has got before the branch point, of all its agents. It is 0 if p is nil.
-func (p *branchPoint) requests() int {
+func (p *branchPoint) requests() (n int) {
 	if p == nil {
 		return 0
 	}
-	return len(p.turns) - 1
+	for _, t := range p.Gateway.Turns[:p.fork.Shared] {
+		if t.ID != "" {
+			n++
+		}
+	}
+	return n
+}
+
+// rolloutLog returns the log that keeps the finished rollout of an expansion, or nil. A branch inherits the state of the
+// context manager, which no log has. So after a resume, such a tree is played again with the logged replies.
+func (p *Player) rolloutLog(x agent.Expansion) *replies.Answers {
+	if p.Folds() && (x.Keep || x.From != nil) {
+		return nil
+	}
+	return x.Log
 }
 
 // seedOf returns the seed of the program's random numbers in an expansion.
@@ -137,22 +153,22 @@ func (p *Player) checkpoints(x agent.Expansion, end rollout.State, r *branchReco
 	s.Task = x.Task
 	s.Branch = x.Branch
 	s.Seed = end.Seed
-	for i := s.Len(); i < len(turns); i++ {
-		if t := turns[i]; r.Gateway != nil && r.Gateway.Turns[i].Point {
-			s.Env = &branchPoint{r, turns[:i+1]}
-			s.Messages = t.Conversation.Messages.Truncate(t.Covers - 1)
-			if t.ContextVersion > s.ContextVersion {
-				// The program has compacted its context. SparseCheckpoints branches right here.
-				s.ContextVersion = t.ContextVersion
-				s.Compactions = t.ContextVersion
-				s.CompactedAt = i
-			}
-			if where := p.job.Agent.BranchPoints; where == nil || where.Branchable(s) {
-				path = append(path, agent.Checkpoint{State: s, Branchable: true, Replay: countToolCalls(turns[:i])})
-			}
+	for _, f := range r.Gateway.Forks(turns) {
+		s = s.WithTurn(turns[s.Len():f.Shared]...)
+		s.Env = &branchPoint{r, turns[:f.Shared+1], f}
+		s.Messages = f.Request.Conversation.Messages.Truncate(f.Request.Covers - 1)
+		s.Rewrites = f.Rewrites
+		if version := f.Request.ContextVersion; version > s.ContextVersion {
+			// The context was compacted since the last point. SparseCheckpoints branches right here.
+			s.ContextVersion = version
+			s.Compactions = version
+			s.CompactedAt = f.Shared
 		}
-		s = s.WithTurn(turns[i])
+		if where := p.job.Agent.BranchPoints; where == nil || where.Branchable(s) {
+			path = append(path, agent.Checkpoint{State: s, Branchable: true, Replay: countToolCalls(turns[:f.Shared])})
+		}
 	}
+	s = s.WithTurn(turns[min(s.Len(), len(turns)):]...)
 	return append(path, agent.Checkpoint{State: withLogOf(s, end)})
 }
 

@@ -125,8 +125,7 @@ func TestABranchOfALoggedBranch(t *testing.T) {
 }
 
 func TestTheStateOfTheParentAtABranchPoint(t *testing.T) {
-	p := branchPoint{turns: make([]*rollout.Turn, 2), branchRecord: &branchRecord{
-		Gateway: &gateway.Record{Turns: []gateway.TurnRecord{{ID: "first"}, {ID: "second"}, {ID: "third"}}},
+	p := branchPoint{fork: gateway.Fork{Record: gateway.TurnRecord{ID: "second"}}, branchRecord: &branchRecord{
 		Notes: []fileRecord{
 			{"first", map[string]string{"/a": "1", "/b": "1"}, time.Second},
 			{"second", map[string]string{"/a": "2"}, 2 * time.Second},

@@ -161,16 +161,13 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	if x.From != nil && branchPointOf(x) == nil {
 		return nil, blame.Mark(blame.Job, errors.New("a program plays from the root or from one of its branch points to the end, and the search asks for something else"))
 	}
-	if p.Folds() && (x.Keep || x.From != nil) {
-		return nil, blame.Mark(blame.Job, errors.New("a program with `context` cannot branch: use search: group"))
-	}
 	if err := p.checkPictures(ctx, x.Task); err != nil {
 		return nil, err
 	}
 	p.showColumns(slices.Values([]rollout.Task{x.Task})) // if a trainer brings the rows, the start had none
 	r := &branchRecord{}
 	from := lineageOf(x, r)
-	if s, ok := loggedRollout(x.Log, x.Task, from); ok && p.canReuse(s) {
+	if s, ok := loggedRollout(p.rolloutLog(x), x.Task, from); ok && p.canReuse(s) {
 		if x.Step != nil {
 			x.Step(slices.Collect(s.Turns())[from.From.Len():])
 		}
@@ -198,7 +195,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		p.warnOfUncertainMain(ctx, s)
 		// A resume takes a logged rollout without playing it, and would get past the refusal that it has caused.
 		if p.job.Warnings.Err() == nil {
-			err = logRollout(x.Log, s, from)
+			err = logRollout(p.rolloutLog(x), s, from)
 		}
 		if err != nil {
 			return nil, err

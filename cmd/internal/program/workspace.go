@@ -187,6 +187,9 @@ func differingPaths(a, b map[string]string, turns []*rollout.Turn) (paths []stri
 	maps.Copy(all, b)
 	var replies strings.Builder
 	for _, t := range turns[:len(turns)-1] {
+		if t.Fold != nil {
+			continue // the program never gets the notes of a context manager
+		}
 		reply := t.Conversation.Messages.At(t.Conversation.Messages.Len() - 1)
 		replies.WriteString(reply.Content + "\n")
 		for _, call := range reply.ToolCalls {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,9 +34,10 @@ func lostTwins() game {
 }
 
 func programs() []method {
-	return []method{{name: "`pairs` with an agent program", trials: append(
+	return []method{{name: "`pairs` with an agent program", trials: slices.Concat(
 		pairs(2, 1).on(byProgram(reviews, lottery(0.199)), lostTwins()),
-		pairs(2, 2).on(byProgram(plain, earlyEnd()), byProgram(reviews, rareMove()))...,
+		pairs(2, 2).on(byProgram(plain, earlyEnd()), byProgram(reviews, rareMove()), byProgram(plain, folds())),
+		pairs(2, 3).on(byProgram(plain, folds())),
 	)}}
 }
 

@@ -157,6 +157,7 @@ ACCEPTED = {
 } - LEFT_OUT
 # Each of these pairs would need a job of its own, and has a close relative. Only `.ci/run all` insists on them.
 OPTIONAL = {
+    *between("env=program,agents", "search=tree_grpo,until_solved"),
     *between("offers=by_task", "search=" + ",".join(VALUES["search"])),
     *between("offers=by_task", "credit=" + ",".join(VALUES["credit"])),
     *between("search=pilot,until_spread", "context=python"),

@@ -211,6 +211,11 @@ func (s *scheduler) replayTurn(t *turn, known *node, messages []wire.Message) er
 	if refusal != nil {
 		return s.recordRefusal(t, refusal)
 	}
+	if s.model.folder != nil && !t.isPlain() {
+		if err := s.replayViews(t); err != nil {
+			return s.recordRefusal(t, err)
+		}
+	}
 	if t.startsBranch {
 		s.counts.reset() // the parent has counted what came before
 		if s.replayer.inexact {

@@ -10,7 +10,7 @@ import (
 
 // Record is what a branch needs to know about a finished rollout, in addition to its turns. It can be written as JSON.
 type Record struct {
-	// Turns has an entry for each turn of the rollout.
+	// Turns has an entry for each turn of the rollout. The entry is empty if no request of the program has the turn.
 	Turns []TurnRecord
 	// Refused has the errors of the requests that were too long or could not be rendered. The keys come from
 	// [turn.position].
@@ -19,6 +19,12 @@ type Record struct {
 	Others []OtherRecord `json:",omitempty"`
 	// Exact says that the requests are all that a branch can compare, so that similar texts prove nothing.
 	Exact bool `json:",omitempty"`
+
+	// These fields are set only with a context manager, and JSON loses them. viewTimes says when each view was begun.
+	// beforeFork is set by [Record.PastAt].
+	viewTimes  map[*view]int
+	forks      []Fork
+	beforeFork rollout.State
 }
 
 // TurnRecord is what a branch needs of one turn. The log of a run stores it under these field names.
@@ -47,6 +53,8 @@ type TurnRecord struct {
 	// Scores has the logprobs that the program got, if the policy had to score the reply for them. It is nil if the
 	// program got the logprobs from sampling, or none.
 	Scores *policy.Scores `json:",omitempty"`
+
+	views []*view
 }
 
 // Past is the turns of a rollout up to and including the one at a branch point, and the record of that rollout.
@@ -64,33 +72,32 @@ func (t *turn) isJoinedBy(requestedAt int, requestTime time.Time) bool {
 	return requestedAt < t.repliedAt && requestTime.Sub(t.requestTime) < togetherWithin
 }
 
-// markBranchPoints finds the turns before which a branch can start, and gives each turn the number of branch points so
+// markBranchPoints returns the turns before which a branch can start, and gives each turn the number of branch points so
 // far. A replay must be able to bring the program to exactly the moment of a branch point. The turns are in the order
 // of their requests.
 //
 // A point must not depend on its own reply or on what follows, so this does not read the [placement] of a turn. For
 // example, a reviewer that runs only after a success becomes the main agent. If only the main agent had points, only
 // failures would share their weight with a branch.
-func markBranchPoints(turns []*turn) {
+func markBranchPoints(turns []*turn) (points []*turn) {
 	// A replay would deliver a reply that the parent has lost, and the program would take another way.
 	lost := map[*turn]bool{}
 	// A subagent whose call has no result yet may be changing files in the background.
 	workingSubagents := map[string]bool{}
 	lastReplyAt := 0
-	points := 0
 	for i, t := range turns {
 		// While two requests are open, timing decides what the program has done, and a replay has another timing.
 		earlierRequestsEnded := lastReplyAt < t.requestedAt
 		cameAlone := i+1 == len(turns) || !t.isJoinedBy(turns[i+1].requestedAt, turns[i+1].requestTime)
 		t.isBranchPoint = t.workspaceRecorded && earlierRequestsEnded && cameAlone && len(lost)+len(workingSubagents) == 0
 		if t.isBranchPoint {
-			points++
+			points = append(points, t)
 		}
-		t.pointsSoFar = points
+		t.pointsSoFar = len(points)
 
 		lastReplyAt = max(lastReplyAt, t.repliedAt)
 		delete(lost, t.predecessor)
-		if !t.delivered {
+		if t.hasReply() && !t.delivered {
 			lost[t] = true
 		}
 		delete(workingSubagents, t.req.Agent)
@@ -98,32 +105,45 @@ func markBranchPoints(turns []*turn) {
 			workingSubagents[t.req.Agent] = true
 		}
 	}
+	return points
 }
 
-// newRecord returns the record of a finished rollout. log has its turns in the order in which the rollout stores them.
-func newRecord(log []*turn, calls []*otherCall, refusedPrompts map[string]*wire.Error) *Record {
-	record := &Record{Others: otherRecords(log, calls), Refused: refusedPrompts}
+// newRecord returns the record of the rollout that the builder has built. log has the turns of its requests.
+func (b *rolloutBuilder) newRecord(state rollout.State, log []*turn, calls []*otherCall, refusedPrompts map[string]*wire.Error) *Record {
+	record := &Record{Others: otherRecords(b.points, calls), Refused: refusedPrompts, viewTimes: b.viewTimes, forks: b.forks}
+	records := map[*rollout.Turn]TurnRecord{}
 	for _, t := range log {
-		var asSampled []byte
-		if t.AsSampled != t.Message.Content {
-			asSampled = []byte(t.AsSampled)
-		}
-		record.Turns = append(record.Turns, TurnRecord{
-			ID:      t.id,
-			Anchor:  t.anchorID(),
-			Asked:   t.requestedAt,
-			Named:   t.isSubagent(),
-			Point:   t.isBranchPoint,
-			Stop:    []byte(t.Stop),
-			Rest:    []byte(t.Rest),
-			Dropped: t.Dropped,
-
-			Shape:         t.shaping.fingerprint(),
-			Opening:       t.prompt.Prefill,
-			ChangesHeader: t.changesHeader,
-			Scores:        t.scores,
-			AsSampled:     asSampled,
-		})
+		records[t.Turn] = t.record()
+	}
+	for t := range state.Turns() {
+		record.Turns = append(record.Turns, records[t])
 	}
 	return record
+}
+
+// record returns what a branch needs of a request, and of its reply if it has one.
+func (t *turn) record() TurnRecord {
+	r := TurnRecord{
+		ID:     t.id,
+		Anchor: t.anchorID(),
+		Asked:  t.requestedAt,
+		Named:  t.isSubagent(),
+		Point:  t.isBranchPoint,
+
+		Shape:         t.shaping.fingerprint(),
+		Opening:       t.prompt.Prefill,
+		ChangesHeader: t.changesHeader,
+		Scores:        t.scores,
+		views:         t.views,
+	}
+	if !t.hasReply() {
+		return r
+	}
+	r.Stop = []byte(t.Stop)
+	r.Rest = []byte(t.Rest)
+	r.Dropped = t.Dropped
+	if t.AsSampled != t.Message.Content {
+		r.AsSampled = []byte(t.AsSampled)
+	}
+	return r
 }

@@ -95,7 +95,8 @@
 //     texts must be the same as the parent's, or in a sandbox similar to them, by the rule of package replay. Anything
 //     else is a [Mismatch]. A branch with a text that is only similar is counted as inexact.
 //  15. A branch samples only after its workspace is checked, and from the very ids of the parent's prompt. Later
-//     requests are matched against the replayed text. The parent's turns count against the limits.
+//     requests are matched against the replayed text. The parent's turns count against the limits. With a context
+//     manager, a branch inherits the parent's views, and makes the folds of its first own request anew (fork.go).
 //  16. A request for a name that is not the trained policy makes no turn of the session. Its answer is
 //     logged, and a branch gets the parent's before its point. A program that goes without one has no reward.
 //  17. The turns of the untrained policy come from a session of their own, and stand behind all others in the rollout.

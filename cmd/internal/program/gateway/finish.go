@@ -20,6 +20,12 @@ type rolloutBuilder struct {
 	counts map[string]int
 	// unanswered has the requests that have a view and no reply.
 	unanswered []*turn
+	// past is empty unless the rollout is a branch. viewTimes is that of the [scheduler].
+	past      Past
+	viewTimes map[*view]int
+	// points has the requests at the branch points, and forks has what the rollout was at each. The builder sets both.
+	points []*turn
+	forks  []Fork
 }
 
 // build returns the rollout, and its turns in the order in which it stores them. It takes the turns in the order of

@@ -106,7 +106,7 @@ func (s *scheduler) getReply(ctx context.Context, g generation) (*agent.Taken, [
 			return nil, nil, err
 		}
 	}
-	if g.turn.shown != nil && !g.turn.continuesReply() {
+	if g.turn.shown != nil && !g.turn.continuesReply() && !g.turn.isReplayed() {
 		return s.foldedReply(ctx, g)
 	}
 	return s.sampler.reply(ctx, g)

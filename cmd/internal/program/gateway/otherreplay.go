@@ -31,13 +31,11 @@ func (p Past) othersBeforePoint() []OtherRecord {
 }
 
 // otherRecords returns the requests for other models that a branch of a rollout may replay.
-func otherRecords(log []*turn, calls []*otherCall) (records []OtherRecord) {
-	lastPoint := 0
-	for _, t := range log {
-		if t.isBranchPoint {
-			lastPoint = max(lastPoint, t.requestedAt)
-		}
+func otherRecords(points []*turn, calls []*otherCall) (records []OtherRecord) {
+	if len(points) == 0 {
+		return nil
 	}
+	lastPoint := points[len(points)-1].requestedAt
 	for _, call := range calls {
 		if call.Asked < lastPoint {
 			records = append(records, call.OtherRecord)

@@ -30,6 +30,8 @@ type replayer struct {
 	// turnsLeft has the positions in past of the turns that the program has not asked for yet, in the order
 	// of the parent's requests.
 	turnsLeft []int
+	// replies counts the parent's replies before the branch point.
+	replies int
 	// othersLeft has the parent's requests for other models that the program has not sent yet.
 	othersLeft []OtherRecord
 	// inexact says that a message of the replay was only similar to the parent's.
@@ -45,8 +47,12 @@ func newReplayer(ctx context.Context, volatile replay.Rule, past Past) *replayer
 		r.timing = account.Begin(ctx, account.Replay)
 	}
 	for i := range past.Turns {
-		r.turnsLeft = append(r.turnsLeft, i)
+		// No request asks for the notes of a context manager.
+		if past.Record.Turns[i].ID != "" {
+			r.turnsLeft = append(r.turnsLeft, i)
+		}
 	}
+	r.replies = len(r.turnsLeft) - 1
 	slices.SortFunc(r.turnsLeft, func(a, b int) int { return past.Record.Turns[a].Asked - past.Record.Turns[b].Asked })
 	return r
 }
@@ -68,7 +74,7 @@ func (r *replayer) endedEarly(stop rollout.StopReason, replies int) *Mismatch {
 	if stop == rollout.StopTimeLimit {
 		return &Mismatch{"time", "the replay took more than twice the time limit of a rollout"}
 	}
-	return &Mismatch{"ended", fmt.Sprintf("the program ended after %d of %d recorded replies", replies, len(r.past.Turns)-1)}
+	return &Mismatch{"ended", fmt.Sprintf("the program ended after %d of %d recorded replies", replies, r.replies)}
 }
 
 // position returns a key for the place of a request in its rollout. It consists of the id of the reply that the request
@@ -110,6 +116,9 @@ func (r *replayer) fillTurn(t *turn, known *node, messages []wire.Message, numbe
 	t.parentReply = &agent.Taken{Turn: original, Stop: string(record.Stop), Rest: string(record.Rest), Dropped: record.Dropped}
 	t.parentReply.Message = original.Conversation.Messages.At(len(messages))
 	t.parentReply.AsSampled = cmp.Or(string(record.AsSampled), t.parentReply.Message.Content)
+	if original.Transition != nil {
+		t.parentReply.Action = original.Transition.Action
+	}
 	t.parentReply.Status = original.Status
 	t.parentReply.Attempts = original.Attempts
 	return nil, nil

@@ -12,7 +12,7 @@ import (
 // orderLog gives each turn its row, and returns the turns in the order in which the rollout stores them. The replayed
 // turns come first, in the parent's order. The sampled turns follow row by row, from each branch point to the next.
 func (b *rolloutBuilder) orderLog(turns, replayed []*turn, main *turn) []*turn {
-	markBranchPoints(turns)
+	b.points = markBranchPoints(b.sampledRequests(turns))
 	sampled := slices.DeleteFunc(slices.Clone(turns), (*turn).isReplayed)
 	rows := splitIntoRows(sampled, main)
 	tally.CountRows.Add(b.counts, numberRows(replayed, rows))

@@ -46,6 +46,8 @@ type scheduler struct {
 	views        map[string]*view
 	folded       []*turn
 	missedCounts map[string]bool
+	// viewTimes has the time on the clock at which each view was begun.
+	viewTimes map[*view]int
 }
 
 // newScheduler returns the scheduler of a session. workspace may be nil, and past is empty unless the rollout is a branch.
@@ -65,6 +67,8 @@ func newScheduler(m *Model, x *agent.Expansion, life *lifecycle, counts *counter
 	if m.folder != nil {
 		s.views = map[string]*view{}
 		s.missedCounts = map[string]bool{}
+		s.viewTimes = map[*view]int{}
+		s.inheritViews(past)
 		s.budget.oneAtATime = m.limitsTokens
 	}
 	if workspace != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -196,14 +197,16 @@ func (s *Session) setResults(calls []*otherCall, stop rollout.StopReason, failur
 	s.err = causes.err
 
 	turns, refusedPrompts := s.scheduler.results()
-	dropOverlappedPoints(turns, calls)
 	s.mu.Lock()
 	builder := rolloutBuilder{model: s.model, expansion: s.expansion, taskPrompt: s.taskPrompt, causes: causes, counts: s.counts.snapshot()}
 	s.mu.Unlock()
 	builder.unanswered = s.scheduler.unansweredTurns()
+	builder.past = s.scheduler.replayer.past
+	builder.viewTimes = s.scheduler.viewTimes
+	dropOverlappedPoints(slices.Concat(turns, builder.unanswered), calls)
 	state, log := builder.build(turns, stop, failure)
 	if s.scheduler.workspace != nil {
-		s.record = newRecord(log, calls, refusedPrompts)
+		s.record = builder.newRecord(state, log, calls, refusedPrompts)
 	}
 	s.state = s.others.untrained.finish(state, builder.counts, s.record)
 }

@@ -50,6 +50,11 @@ func (t *turn) view() *view {
 	return t.views[len(t.views)-1]
 }
 
+// isRewritten reports whether the last view of a turn is more than that of its base with the new messages.
+func (t *turn) isRewritten() bool {
+	return slices.ContainsFunc(t.views, func(v *view) bool { return v.differs })
+}
+
 // promptEnd returns the last message of the prompt as the model sees it.
 func (t *turn) promptEnd() *node { return cmp.Or(t.shown, t.lastMessage) }
 

@@ -50,7 +50,7 @@ func (b *rolloutBuilder) placeViews(log []*turn) map[*turn][]placedView {
 	isPlaced := map[*view]bool{}
 	place := func(request, next *turn, version int) {
 		for _, v := range request.views {
-			if !isPlaced[v] && len(v.folds)+len(v.rewrites) > 0 {
+			if !isPlaced[v] && b.viewTimes[v] != inherited && len(v.folds)+len(v.rewrites) > 0 {
 				before[next] = append(before[next], placedView{v, request, version})
 			}
 			isPlaced[v] = true
@@ -85,24 +85,51 @@ func (s *scheduler) unansweredTurns() []*turn {
 	return turns
 }
 
+// logItem is a turn of the log, or a view that stands before that turn. The turn of a view is nil at the end of the log.
+type logItem struct {
+	turn *turn
+	view *placedView
+	// points counts the branch points that must stand before the item.
+	points int
+}
+
+// logItems returns the turns and the views that the session has sampled, in the order in which the rollout stores them.
+func (b *rolloutBuilder) logItems(log []*turn) (items []logItem) {
+	before := b.placeViews(log)
+	for _, t := range append(slices.Clip(log), nil) {
+		for _, v := range before[t] {
+			items = append(items, logItem{t, &v, b.pointsBefore(v.view)})
+		}
+		if t != nil && !t.isReplayed() {
+			items = append(items, logItem{t, nil, t.pointsSoFar})
+		}
+	}
+	// A branch shares exactly the notes of the views that it inherits, whichever reply has read them first.
+	slices.SortStableFunc(items, func(x, y logItem) int { return x.points - y.points })
+	return items
+}
+
 // withLog appends the turns of the log to a rollout, each behind the folds that it has waited for.
 func (b *rolloutBuilder) withLog(state rollout.State, log []*turn) rollout.State {
-	before := b.placeViews(log)
 	w := foldWriter{counts: b.counts, lastOfRow: map[int]*turn{}, bySeed: map[int64]*rollout.Turn{}}
 	for _, t := range log {
 		w.lastOfRow[t.row] = t
 		w.lastRound = max(w.lastRound, t.Turn.Conversation.Round)
 	}
-	for _, t := range append(slices.Clip(log), nil) {
-		for _, v := range before[t] {
-			state = w.withView(state, v, t)
-		}
-		if t != nil {
-			state = state.WithTurn(t.logEntry())
-			w.bySeed[t.Turn.Sampling.Seed] = t.Turn
-		}
+	state = b.past.withShared(state)
+	for t := range state.Turns() {
+		w.bySeed[t.Sampling.Seed] = t
 	}
-	if len(before) > 0 {
+	for _, item := range b.logItems(log) {
+		b.addForks(state, item.points)
+		if item.view != nil {
+			state = w.withView(state, *item.view, item.turn)
+			continue
+		}
+		state = state.WithTurn(item.turn.logEntry())
+		w.bySeed[item.turn.Turn.Sampling.Seed] = item.turn.Turn
+	}
+	if state.Len() > len(log) || state.Rewrites.Len() > 0 {
 		tally.CountRows.Set(b.counts, len(rollout.Regions(state.Turns())))
 	}
 	return state

@@ -55,7 +55,7 @@ func withTurnsBefore(ctx context.Context, v *view) context.Context {
 // renderFolded sets the prompt of a turn whose views are made. The error is [policy.ErrContextFull] or a [refusedPrompt].
 func (m *Model) renderFolded(t *turn) error {
 	err := m.checkRoom(t)
-	if slices.ContainsFunc(t.views, func(v *view) bool { return v.differs }) {
+	if t.isRewritten() {
 		t.showView(t.view())
 		err = m.render(t)
 	}
@@ -135,6 +135,7 @@ func (s *scheduler) advance(ctx context.Context, t *turn, earlier *view, message
 	if !isKnown {
 		v = &view{key: key, done: make(chan struct{}), err: errSessionOver}
 		s.views[key] = v
+		s.viewTimes[v] = s.clock
 	}
 	if t.views == nil {
 		s.folded = append(s.folded, t)
