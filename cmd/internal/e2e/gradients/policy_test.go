@@ -2,6 +2,7 @@ package gradients
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -28,13 +29,22 @@ func (t tabular) Generate(ctx context.Context, p policy.Prompt, sp rollout.Sampl
 		chance = tempered(m.from.chance, sp.Temperature)
 		origin := policy.OriginOf(ctx)
 		m.yes = t.dice.roll(draw{
-			task: rollout.TaskID(origin.Key), request: strings.TrimPrefix(origin.Request, origin.Key),
+			task: rollout.TaskID(origin.Key), request: nameOf(origin, p),
 			seed: sp.Seed, chance: chance,
 		})
 	}
 	c := t.completion(m)
 	c.Logprobs[1] = float32(math.Log(m.probability(chance)))
 	return c, nil
+}
+
+// nameOf returns the name of a request, which is the same in each task.
+func nameOf(origin policy.Origin, p policy.Prompt) string {
+	// The branch of a program's fold ends with a hash that depends on the task.
+	if branch, _, isFold := strings.Cut(origin.Branch, "/"); isFold {
+		return fmt.Sprint(branch, " ", origin.Place, " ", p.Tokens.Hash())
+	}
+	return strings.TrimPrefix(origin.Request, origin.Key)
 }
 
 // tempered returns the probability of a move at a temperature.

@@ -33,11 +33,17 @@ func lostTwins() game {
 	return byProgram(plain, game{name: "lost twins", start: choose("start", 0.6, marked, gamble(0.3))})
 }
 
+// withFold returns a game whose third move is made by the notes of a fold.
+func withFold(start *state) game {
+	return byProgram(plain, game{name: "notes", start: start, keys: summarize("")})
+}
+
 func programs() []method {
+	notes := func(risky *state) *state { return choose("notes", 0.4, risky, end(0.65)) }
 	return []method{{name: "`pairs` with an agent program", trials: slices.Concat(
 		pairs(2, 1).on(byProgram(reviews, lottery(0.199)), lostTwins()),
-		pairs(2, 2).on(byProgram(plain, earlyEnd()), byProgram(reviews, rareMove()), byProgram(plain, folds())),
-		pairs(2, 3).on(byProgram(plain, folds())),
+		pairs(2, 2).on(byProgram(plain, earlyEnd()), byProgram(reviews, rareMove()), withFold(choose("start", 0.6, wait(1, notes(end(1))), end(0)))),
+		pairs(2, 3).on(withFold(wait(2, notes(wait(1, gamble(0.7)))))),
 	)}}
 }
 

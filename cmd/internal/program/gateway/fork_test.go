@@ -35,7 +35,7 @@ func (r *rig) readBook(branch string, past Past) played {
 	for i := range 12 {
 		_, answer := post(r.Context(), session, chatPath, body(history...))
 		reply := messageOf(answer)
-		if reply == nil {
+		if reply["tool_calls"] == nil {
 			break
 		}
 		history = append(history, reply, result(reply, 0, page(i)))
@@ -115,11 +115,11 @@ func TestNotesThatEndARolloutHaveABranchPointToo(t *testing.T) {
 }
 
 func TestInheritedNotesCountAgainstTheTokensOfABranch(t *testing.T) {
-	r := openFolded(t, summarizer(t, contexts.SummarizeConfig{}), setup{Config: agent.Config{MaxRolloutTokens: 700}})
+	r := openFolded(t, summarizer(t, contexts.SummarizeConfig{}), setup{Config: agent.Config{MaxRolloutTokens: 400}})
 	r.willRun(reader(strings.Repeat("note ", 20)))
 	parent := r.readBook("0", Past{})
-	require.True(t, parent.Truncated)
+	require.Equal(t, 400, parent.Generated())
 	f := parent.forks()[len(parent.forks())-1]
 	require.Positive(t, f.Rewrites.Len())
-	assert.Equal(t, parent.Generated(), r.readBook("1", parent.pastAt(f)).Generated())
+	assert.Equal(t, 400, r.readBook("1", parent.pastAt(f)).Generated())
 }
