@@ -345,14 +345,13 @@ def reaches_limit(job: Job, rollout: Rollout, reply: Reply) -> bool:
 def rollout_of(job: Job, rows: list[Json]) -> Rollout:
     source = rows[-1]["info"]["task"].get("source", "a")
     turns = [turn for row in rows for turn in turns_of(job, row)]
+    turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
     if job.envs[source] == "agents":
         # x begins each round, and a fold belongs to the round of the next reply.
         rounds = {}
-        for own in grouped(sorted(turns, key=lambda turn: turn.info["turn"]), lambda turn: turn.agent).values():
+        for own in grouped(turns, lambda turn: turn.agent).values():
             rounds |= {turn: sum(not earlier.fold for earlier in own[:at]) for at, turn in enumerate(own)}
-        turns.sort(key=lambda turn: (rounds[turn], turn.agent == "o", turn.info["turn"]))
-    else:
-        turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
+        turns.sort(key=lambda turn: (rounds[turn], turn.agent == "o"))
     rollout = Rollout(
         rows,
         job.envs[source],

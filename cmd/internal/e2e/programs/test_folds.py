@@ -97,12 +97,30 @@ class FoldsTest(unittest.TestCase):
     def test_a_kill_during_a_fold_resumes_to_the_undisturbed_digest(self):
         job = self.job(player=COMMAND, context="manager.py", search={"size": 2}, run={"concurrency": 1})
         self.play(job, out="whole")
+        self.check_kill_in_last_fold(job)
+
+    def test_a_twin_folds_as_its_parent_did_also_after_a_kill(self):
+        manager = {"path": "manager.py", "trigger": {"kind": "turns", "every": 3}}
+        pairs = {"kind": "pairs", "roots": 2, "steps": 6}
+        job = self.job(player=COMMAND, context=manager, search=pairs, run={"concurrency": 1})
+        rollouts = {}
+        for row in self.play(job, out="whole"):
+            rollouts.setdefault(row["rollout_id"], []).append(list(row["token_ids"]))
+        first, *others = rollouts.values()
+        self.assertEqual(others, [first] * 3)
+        self.assertIn("Fold 3, turn 9", token_script.tokens.decode(first[3]))
+        folds = len(first) - 1
+        self.assertEqual(sum(ASK in prompt for prompt in self.prompts), 4 * folds - 2, "a pair shares its first fold")
+        self.check_kill_in_last_fold(job)
+
+    def check_kill_in_last_fold(self, job):
+        """The job has just been played into the folder `whole`."""
         folds = sum(ASK in prompt for prompt in self.prompts)
         self.prompts.clear()
         reached, killed = threading.Event(), threading.Event()
 
         def hang_in_last_fold():
-            # By then the log has one whole rollout, and the earlier notes of the other.
+            # By then the log has the other rollouts, and the earlier notes of this one.
             if sum(ASK in prompt for prompt in self.prompts) == folds:
                 reached.set()
                 killed.wait()
