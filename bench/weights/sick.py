@@ -76,8 +76,9 @@ def replica(log: Path) -> Iterator[Proxy]:
 
 
 class Training:
-    def __init__(self, job: Job, checkpoint: Path) -> None:
-        self.job, self.checkpoint, self.version = job, checkpoint, 0
+    def __init__(self, job: Job, checkpoint: Path, proxies: list[Proxy]) -> None:
+        self.job, self.checkpoint, self.proxies = job, checkpoint, proxies
+        self.version = 0
 
     def step(self) -> float:
         """Returns the seconds of the update."""
@@ -88,42 +89,46 @@ class Training:
         self.job.batch(groups=2)
         return took
 
-    def median(self, steps: int) -> float:
-        return statistics.median(self.step() for _ in range(steps))
 
-
-def measure(folder: Path, proxies: list[Proxy], illness: str, steps: int) -> str:
-    """Returns a row of the table. The undisturbed updates come right before the disturbed ones."""
+@contextlib.contextmanager
+def training(folder: Path, name: str) -> Iterator[Training]:
     checkpoint = folder / "quickstart" / "tinylm"
-    urls = [f"http://127.0.0.1:{proxy.server_port}" for proxy in proxies]
-    with Job(
-        env="calculator",
-        tasks={"count": 8 * steps},
-        search={"size": 2},
-        agent={"max_steps": 1, "max_tokens": 4},
-        policy={"kind": "server", "urls": urls, "tokenizer": str(checkpoint)},
-    ) as job:
-        training = Training(job, checkpoint)
-        calm = training.median(steps)
-        proxies[0].hang(ILLNESSES[illness])
-        first = training.step()
-        later = [training.step() for _ in range(steps)]
-    proxies[0].hang(())
-    middle = statistics.median(later)
-    return f"| {illness} | {calm:.2f} | {first:.0f} | {middle:.2f} | {max(later):.2f} | {middle / calm:.2f} |"
+    with contextlib.ExitStack() as stack:
+        proxies = [stack.enter_context(replica(folder / f"{name}-{i}.log")) for i in range(3)]
+        urls = [f"http://127.0.0.1:{proxy.server_port}" for proxy in proxies]
+        job = Job(
+            env="calculator",
+            tasks={"count": 1000},
+            search={"size": 2},
+            agent={"max_steps": 1, "max_tokens": 4},
+            policy={"kind": "server", "urls": urls, "tokenizer": str(checkpoint)},
+        )
+        stack.callback(proxies[0].hang, ())
+        started = Training(stack.enter_context(job), checkpoint, proxies)
+        started.step()
+        yield started
+
+
+def measure(calm: Training, sick: Training, illness: str, steps: int) -> str:
+    """Returns a row of the table. The two trainings take turns, so other load on the machine hits both alike."""
+    sick.proxies[0].hang(ILLNESSES[illness])
+    first = sick.step()
+    pairs = [(calm.step(), sick.step()) for _ in range(steps)]
+    undisturbed, later = map(statistics.mean, zip(*pairs))
+    return f"| {illness} | {first:.0f} s | {later:.2f} s | {undisturbed:.2f} s | {later / undisturbed:.2f} |"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--steps", type=int, default=15, help="the updates of each median")
+    parser.add_argument("--steps", type=int, default=15, help="the updates of each mean")
     steps = parser.parse_args().steps
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         subprocess.run([FOCUS, "new", "quickstart"], cwd=folder, check=True, capture_output=True)
-        for illness in ILLNESSES:
-            with contextlib.ExitStack() as stack:
-                proxies = [stack.enter_context(replica(folder / f"server-{i}.log")) for i in range(3)]
-                print(measure(folder, proxies, illness, steps), flush=True)
+        with training(folder, "calm") as calm:
+            for illness in ILLNESSES:
+                with training(folder, "sick") as sick:
+                    print(measure(calm, sick, illness, steps), flush=True)
 
 
 if __name__ == "__main__":
