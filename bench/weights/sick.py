@@ -62,7 +62,8 @@ class Handler(BaseHTTPRequestHandler):
 
 @contextlib.contextmanager
 def replica(log: Path) -> Iterator[Proxy]:
-    with log.open("w") as out, subprocess.Popen([FOCUS, "serve", "--addr", "127.0.0.1:0"], stdout=out, stderr=out) as server:
+    command = [FOCUS, "serve", "--addr", "127.0.0.1:0"]
+    with log.open("w") as out, subprocess.Popen(command, stdout=out, stderr=out) as server:
         try:
             while not (found := re.search(r"http://127.0.0.1:(\d+)\D", log.read_text())):
                 if server.poll() is not None:

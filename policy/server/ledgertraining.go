@@ -156,8 +156,11 @@ func (l *ledger) recordProof(t *policy.Training, r *replica, pr proof) {
 // weights.
 func (l *ledger) warnIfUnproven(r *replica) {
 	w := l.served.newest.Load()
-	if w.training == nil || r.belongsToOwner || r.recovery.sick || r.recovery.behind {
+	if w.training == nil || r.belongsToOwner {
 		return
+	}
+	if c := r.recovery; c.sick || c.behind || c.reload != nil {
+		return // the update or the reload says what has happened
 	}
 	if w.training.Loaded && l.hasRestarted(r, r.observed) {
 		return // the job reloads the weights, and says how that has ended

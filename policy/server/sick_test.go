@@ -158,6 +158,15 @@ func TestAHungReloadOfARestartedReplicaDelaysNoLaterUpdate(t *testing.T) {
 	})
 }
 
+func TestASlowReloadOfARestartedReplicaIsNotTakenForAnotherJob(t *testing.T) {
+	inWard(t, byFolder, byFolder, checkpointsFor(t, byFolder), func(t *testing.T, w *ward) {
+		w.infect("a", illness{hits: isLoad, delay: 10 * time.Second})
+		w.with("a", (*machine).restart)
+		w.requireReturn()
+		require.Empty(t, w.warnings())
+	})
+}
+
 func TestWithoutItsFolderAReplicaComesBackInAnUpdate(t *testing.T) {
 	inWard(t, byFolder, byFolder, checkpointsFor(t, byFolder), func(t *testing.T, w *ward) {
 		heal := w.infect("a", lostMount)
