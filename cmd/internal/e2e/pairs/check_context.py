@@ -208,9 +208,7 @@ def check_masks(found: Findings, job: Job, rollout: Rollout, replies: list[Reply
         found.need("masked results", masked in allowed, f"before reply {number} are {masked}, not one of {allowed}")
         for i, content in shown.items():
             if i not in masked and replies[i].observation:
-                found.equal(
-                    "results beside masked ones", tokens.without_special(content), replies[i].observation
-                )
+                found.equal("results beside masked ones", tokens.without_special(content), replies[i].observation)
         found.met["masked results"] += len(masked)
 
 

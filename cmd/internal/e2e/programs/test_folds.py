@@ -63,7 +63,9 @@ class FoldsTest(unittest.TestCase):
         return "In the shed." if "shed" in prompt else '<tool_call>\n{"name": "read", "arguments": {}}\n</tool_call>'
 
     def job(self, ids=("a",), **keys):
-        pathlib.Path("tasks.jsonl").write_text("".join(json.dumps({"id": i, "prompt": "Find the key."}) + "\n" for i in ids))
+        pathlib.Path("tasks.jsonl").write_text(
+            "".join(json.dumps({"id": i, "prompt": "Find the key."}) + "\n" for i in ids)
+        )
         job = {"tasks": "tasks.jsonl", "policy": self.policy, "reward": "score.py", "search": {"size": 1}}
         job["python"] = {"workers": 1, "interpreter": sys.executable}
         pathlib.Path("job.yaml").write_text(json.dumps(job | keys))
