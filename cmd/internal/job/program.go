@@ -24,6 +24,8 @@ type Program struct {
 	// Process says that each rollout starts a process, which can run in a sandbox and gives no reward.
 	// The default of run.concurrency then starts at 64.
 	Process bool
+	// Folds says that the player applies the job's context manager. Otherwise the key context is refused.
+	Folds bool
 }
 
 // programKeys is implemented by the configuration of a player that is an agent program.
@@ -94,6 +96,9 @@ func (p *Plan) checkProgram() error {
 	errs := p.checkProgramEnv(keys)
 	refuse := func(key string) {
 		errs = append(errs, fmt.Errorf("%s: cannot be used with a program, which writes its own prompts: remove it", key))
+	}
+	if c.ContextKinds() != wholeContext && !keys.Program().Folds {
+		errs = append(errs, errors.New("context: cannot be used with this player, which writes its own prompts: remove it, or give its source `context: []`"))
 	}
 	if c.Agent.FinalAnswer != nil && *c.Agent.FinalAnswer {
 		refuse("agent.final_answer")

@@ -15,8 +15,10 @@ import (
 	"focus/cmd/internal/engine"
 	"focus/cmd/internal/engine/teacher"
 	"focus/cmd/internal/job/starts"
+	"focus/cmd/internal/program/gateway"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/config"
 	"focus/internal/fault/throttle"
 	"focus/rollout"
 )
@@ -216,6 +218,9 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	d.Player = l.playerDeps(s)
 	if c.Player.Given() {
 		s.Player, err = s.Plan.registry.Players.Build(d, c.Player)
+		if bad, ok := errors.AsType[gateway.ManagerError](config.Found(err)); ok {
+			return c.underContext(bad.Err)
+		}
 	} else {
 		s.Player, err = newLoop(s.agent) // the errors of the agent loop are about other keys than `player`
 	}

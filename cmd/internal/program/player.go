@@ -105,7 +105,7 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 		return nil, err
 	}
 	if err := p.RehearseFolds(ctx, job.WithPictures); err != nil {
-		return nil, fmt.Errorf("context: %w", err)
+		return nil, gateway.ManagerError{Err: err}
 	}
 	p.Warnings = job.Warnings
 	p.KnownAgent = c.Agent != ""

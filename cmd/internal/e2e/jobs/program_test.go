@@ -33,7 +33,7 @@ func TestProgramRefusesKeysByName(t *testing.T) {
 		{"context=context_tools", "cannot offer the tool drop_messages"},
 		{"context=[workspace, summarize]", "cannot offer the tool store"},
 		{"context={kind: summarize, trigger: state_counter}", "no environment whose counters"},
-		{"context={kind: prefix_summary, background_tokens: 10}", "background_tokens: cannot be used with a program"},
+		{"context={kind: prefix_summary, background_tokens: 10}", "context.background_tokens: cannot be used with a program"},
 		{"agent.max_fold_failures=2", "counts only the folds of `context`"},
 		{"agent.stop=[END]", "agent.stop: cannot be used"},
 		{"agent.final_instruction=now", "agent.final_instruction: cannot be used"},

@@ -30,7 +30,7 @@ type programConfig struct {
 	program.Config `yaml:",inline"`
 }
 
-func (c programConfig) Program() job.Program { return job.Program{Process: c.Starts()} }
+func (c programConfig) Program() job.Program { return job.Program{Process: c.Starts(), Folds: true} }
 
 func (c programConfig) HandsOut() bool { return !c.Starts() && c.Path == "" }
 

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -19,13 +18,19 @@ type folder struct {
 	replacesRequests bool
 }
 
+// ManagerError says that the job's context manager cannot fold the history of a program.
+type ManagerError struct{ Err error }
+
+func (e ManagerError) Error() string { return e.Err.Error() }
+func (e ManagerError) Unwrap() error { return e.Err }
+
 // newFolder returns the folder of a job, or nil if its context manager never acts.
 func newFolder(c agent.Config) (*folder, error) {
 	if c.Context == nil {
 		return nil, nil
 	}
 	if err := contexts.CheckForProgram(c.Context); err != nil {
-		return nil, fmt.Errorf("context: %w", err)
+		return nil, ManagerError{err}
 	}
 	f, acts := &folder{}, false
 	for _, member := range contexts.Members(c.Context) {
