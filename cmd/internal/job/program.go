@@ -98,7 +98,7 @@ func (p *Plan) checkProgram() error {
 		errs = append(errs, fmt.Errorf("%s: cannot be used with a program, which writes its own prompts: remove it", key))
 	}
 	if c.ContextKinds() != wholeContext && !keys.Program().Folds {
-		errs = append(errs, errors.New("context: cannot be used with this player, which writes its own prompts: remove it, or give its source `context: []`"))
+		errs = append(errs, errors.New("context: cannot be used with a program of this kind, which writes its own prompts: remove it, or give its source `context: []`"))
 	}
 	if c.Agent.FinalAnswer != nil && *c.Agent.FinalAnswer {
 		refuse("agent.final_answer")
