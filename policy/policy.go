@@ -117,10 +117,12 @@ type Abilities struct {
 	// Requests may run meanwhile. Those that begin after it has returned nil get the new weights.
 	LoadWeights func(ctx context.Context, checkpoint string, version rollout.PolicyVersion) error
 	// Restarted returns the URLs of the servers that answer, and that a restart has cost a trainer's weights. Once
-	// a request waits, it also returns those that a job with the same checkpoint has used until it was closed.
+	// a request waits, it also returns those that a job with the same checkpoint has used until it was closed. A server
+	// that has failed in an update is returned whenever Reload should try it again.
 	Restarted func(context.Context) []string
 	// Reload gives those servers the checkpoint of the last LoadWeights again, while the others work. A server gets work
-	// only if unchanged returns nil after it has read the files. Do not call it during a Pause.
+	// only if unchanged returns nil after it has read the files. Do not call it during a Pause. It does not wait for a sick
+	// server: it returns the error of an outage, and a later call has the result.
 	Reload func(ctx context.Context, checkpoint string, unchanged func() error) error
 	// GuardUpdates makes each later LoadWeights and Reload call check before each request that changes a server. After an
 	// error of check, that request is not sent. It is for a caller that can lose its servers to another process.

@@ -27,8 +27,8 @@ var (
 		"An update of the weights did not reach a server, or did not end.",
 		"Load the weights again.")
 	WeightsReloaded = define("weights-reloaded",
-		"A server has restarted or another job has used it, and focus has loaded the last weights into it again.",
-		"The training goes on. Look for the cause of a restart in the server's log.")
+		"A server has restarted, has failed in an update or was used by another job, and focus has loaded the last weights into it again.",
+		"The training goes on. Look for the cause in the server's log.")
 	WeightsUnchecked = define("weights-unchecked",
 		"focus cannot check that an update of the weights fits a server, or that it has arrived.",
 		"Change the server as the warning says, or compare the trainer's logprobs with those of the training sequences.")
