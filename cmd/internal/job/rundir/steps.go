@@ -99,6 +99,9 @@ func (t *Training) add(s Step) {
 		return // a process wrote it after another one had taken over the run, so it rolls nothing back
 	}
 	s.Number = s.Updates + 1
+	if s.Updates == 1 && s.After == "" {
+		s.Number = 1 // no batch came before the update, so it has only loaded the first weights
+	}
 	if n := len(t.Steps); n > 0 {
 		last := t.Steps[n-1]
 		s.Number = last.Number
@@ -112,8 +115,7 @@ func (t *Training) add(s Step) {
 			t.rollBack(&s)
 		}
 	}
-	// Counting the updates is only a guess. A trainer may load its first weights with an update, make several steps
-	// with one batch, or begin at a checkpoint.
+	// Counting the updates is only a guess. A trainer may make several steps with one batch, or begin at a checkpoint.
 	if s.TrainerStep != nil {
 		s.Number = *s.TrainerStep
 	}
