@@ -154,7 +154,7 @@ func (p *Player) checkpoints(x agent.Expansion, end rollout.State, r *branchReco
 	s.Branch = x.Branch
 	s.Seed = end.Seed
 	for _, f := range r.Gateway.Forks(turns) {
-		s = s.WithTurn(turns[s.Len():f.Shared]...)
+		s = extendedTo(s, turns[:f.Shared])
 		s.Env = &branchPoint{r, turns[:f.Shared+1], f}
 		s.Messages = f.Request.Conversation.Messages.Truncate(f.Request.Covers - 1)
 		s.Rewrites = f.Rewrites
@@ -168,8 +168,15 @@ func (p *Player) checkpoints(x agent.Expansion, end rollout.State, r *branchReco
 			path = append(path, agent.Checkpoint{State: s, Branchable: true, Replay: countToolCalls(turns[:f.Shared])})
 		}
 	}
-	s = s.WithTurn(turns[min(s.Len(), len(turns)):]...)
-	return append(path, agent.Checkpoint{State: withLogOf(s, end)})
+	return append(path, agent.Checkpoint{State: withLogOf(extendedTo(s, turns), end)})
+}
+
+// extendedTo appends to s those of a rollout's first turns that it lacks.
+func extendedTo(s rollout.State, turns []*rollout.Turn) rollout.State {
+	for s.Len() < len(turns) {
+		s = s.WithTurn(turns[s.Len()])
+	}
+	return s
 }
 
 // withLogOf returns the final state end, but with the list of turns of s. Both have equal turns, and the list of s

@@ -262,12 +262,32 @@ func TestOnlyTheTerminalGivesAProgramItsSandbox(t *testing.T) {
 	}
 }
 
-func TestAProgramPlaysOnlyToTheEnd(t *testing.T) {
-	r := newRig(t, Config{}, Job{})
-	for _, x := range []agent.Expansion{{Decisions: 1}, {From: &rollout.State{}}} {
-		_, err := r.Play(t.Context(), x)
-		assert.Equal(t, blame.Job, blame.Of(err))
-	}
+func TestAProgramGoesOnOnlyFromItsOwnBranchPoints(t *testing.T) {
+	x := expansion("a", "")
+	x.From = &rollout.State{}
+	_, err := newRig(t, Config{}, Job{}).Play(t.Context(), x)
+	assert.Equal(t, blame.Job, blame.Of(err))
+}
+
+func TestARolloutWithoutARewardKeepsItsFork(t *testing.T) {
+	r := newRig(t, Config{}, Job{MustReward: true})
+	var program sync.WaitGroup
+	defer program.Wait()
+	program.Go(func() {
+		arguments, err := r.job.Rollouts.Take(t.Context())
+		assert.NoError(t, err)
+		for range 4 {
+			ask(t, arguments)
+		}
+		assert.NoError(t, r.job.Rollouts.End(Ending{ID: fmt.Sprint(arguments["id"])}))
+	})
+	x := expansion("a", "")
+	x.Decisions = 2
+	path, err := r.Play(t.Context(), x)
+	require.NoError(t, err)
+	require.Len(t, path, 2)
+	assert.Equal(t, []int{2, 4}, []int{path[0].State.Len(), path[1].State.Len()})
+	assert.Equal(t, rollout.StopFailed, path[1].State.Reason())
 }
 
 // askInBash defines `ask RESULT…`, which sends the conversation in which the model has said "ok" before each result.
