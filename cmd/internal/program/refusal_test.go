@@ -94,13 +94,13 @@ async def play(row, messages, base_url, api_key):
 // askWithUnknownField adds the field trace to a message.
 const askWithUnknownField = `ask '1", "trace": "x'`
 
-func TestARefusalInTheSandboxGivesNoRewardAndNoBranchPoint(t *testing.T) {
+func TestARefusalInTheSandboxGivesNoRewardAndLeavesTheEarlierBranchPoint(t *testing.T) {
 	x := expansion("a", needsDone)
 	x.Keep = true
 	path, err := inSandbox(t, "ask; ask 1; "+askWithUnknownField+"; touch done").Play(t.Context(), x)
 	require.NoError(t, err)
-	require.Len(t, path, 1)
-	requireRefused(t, path[0].State, "messages.trace")
+	require.Len(t, path, 2)
+	requireRefused(t, path[1].State, "messages.trace")
 }
 
 func TestARefusalInABranchLeavesItWithoutAReward(t *testing.T) {
