@@ -25,15 +25,15 @@ func (u *Update) readChecksumsBefore(ctx context.Context, all []*replica) {
 		return
 	}
 	unknown := slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.sumsBefore != nil || r.maySleep })
-	together(ctx, unknown, "the request for checksums", func(r *replica, ctx context.Context) error {
+	u.readingWeights(ctx, unknown, "the request for checksums", func(r *replica, ctx context.Context) error {
 		r.sumsBefore = r.readChecksums(ctx)
 		return ctx.Err()
 	})
 }
 
 // readChecksumsAfter gets the checksums of the servers' new weights.
-func readChecksumsAfter(ctx context.Context, all []*replica) {
-	together(ctx, all, "the request for checksums", func(r *replica, ctx context.Context) error {
+func (u *Update) readChecksumsAfter(ctx context.Context, all []*replica) {
+	u.readingWeights(ctx, all, "the request for checksums", func(r *replica, ctx context.Context) error {
 		r.sumsAfter = r.readChecksums(ctx)
 		return ctx.Err()
 	})
@@ -45,7 +45,7 @@ func (u *Update) checkArrival(ctx context.Context, all []*replica) {
 	if !u.usesChecksums() {
 		return
 	}
-	readChecksumsAfter(ctx, all)
+	u.readChecksumsAfter(ctx, all)
 	each(all, func(r *replica) error {
 		if r.sumsAfter == nil && r.last.lostUpdate {
 			return r.refuseIf(ctx, errors.New("an earlier update has not arrived, and it gives no checksums that show this one; start it again"))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"sync/atomic"
+	"time"
 
 	"focus/internal/fault/notice"
 	"focus/policy/internal/checkpoint"
@@ -30,6 +31,8 @@ type History struct {
 	// counts the updates since the last change.
 	hashed, changes, unchanged int
 	metrics                    atomic.Pointer[map[string]float64]
+	// took has the last duration of each step that reads all the weights, by its name.
+	took map[string]time.Duration
 }
 
 // observation is what a server showed after an update. Each field may be nil.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"
 )
 
@@ -51,6 +52,46 @@ func TestAnUpdateGoesOnWithoutAReplicaThatHangsInAnyStep(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// slowLoader is a server that takes a minute for a load, unless it ignores it.
+type slowLoader struct{ *gpu }
+
+func (s slowLoader) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/collective_rpc" && !s.ignores {
+		time.Sleep(time.Minute)
+	}
+	return s.gpu.RoundTrip(r)
+}
+
+func TestAReplicaThatSkipsItsLoadDoesNotMakeTheOthersLate(t *testing.T) {
+	for name, before := range map[string]func(*testing.T, *Update){
+		"the last load was slow too": func(t *testing.T, u *Update) { require.NoError(t, run(t, *u, plain(t, 2))) },
+		"the checkpoint is large":    func(_ *testing.T, u *Update) { u.Checkpoint.Bytes = 14 << 30 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				root := plain(t, 1)
+				servers := []*gpu{{root: root}, {root: root}}
+				u := updateOf(t, servers...)
+				var err error
+				for i, g := range servers {
+					u.Servers[i], err = dialect.NewConn(u.Servers[i].Name, slowLoader{g})
+					require.NoError(t, err)
+				}
+				u.Checkpoint, err = checkpoint.Open(plain(t, 3))
+				require.NoError(t, err)
+				before(t, &u)
+				servers[0].ignores = true
+				err = u.Run(t.Context())
+				require.ErrorAs(t, err, new(Partial))
+				require.ErrorContains(t, err, "have not arrived")
+				require.True(t, servers[0].paused)
+				require.False(t, servers[1].paused)
+				require.EqualValues(t, 3, servers[1].weight)
+			})
+		})
 	}
 }
 

@@ -64,7 +64,7 @@ func (u *Update) observe(ctx context.Context) []*replica {
 	if u.usesChecksums() {
 		// Ask for checksums only after a prediction has shown that the weights are in memory. SGLang 1.0.1 holds the
 		// request while its cache sleeps.
-		readChecksumsAfter(ctx, slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.ranks == nil || r.servesAdapter }))
+		u.readChecksumsAfter(ctx, slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.ranks == nil || r.servesAdapter }))
 	}
 	return all
 }

@@ -140,7 +140,7 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 	}
 	drain()
 	u.readChecksumsBefore(ctx, all)
-	together(ctx, all, "the load", func(r *replica, ctx context.Context) error { return r.loadAndLabel(ctx, withHead) })
+	u.readingWeights(ctx, all, "the load", func(r *replica, ctx context.Context) error { return r.loadAndLabel(ctx, withHead) })
 	u.checkFiles(ctx, all)
 	u.checkArrival(ctx, all)
 	together(ctx, all, "the end of the pause", (*replica).wakeAndResume)
