@@ -19,6 +19,7 @@ import (
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/policy"
+	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -164,6 +165,30 @@ func TestAJobEndsAtOnceIfItsTrainerWaitsForWeightsThatOnlyItHas(t *testing.T) {
 		require.ErrorContains(t, err, "start the trainer again")
 		require.Less(t, time.Since(began), time.Minute)
 	})
+}
+
+func TestAJobWithoutWeightsEndsOnlyIfItsRolloutsWaitForAServer(t *testing.T) {
+	for name, want := range map[string]error{"they are slow": nil, "they find no server": blame.ErrStillGone} {
+		runInBubble(t, name, func(t *testing.T) {
+			m := newRestartable()
+			m.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+				if want != nil {
+					return nil, blame.Mark(blame.Gone, policy.ErrNoServer)
+				}
+				time.Sleep(time.Minute)
+				call := `{"name": "submit", "arguments": {"answer": 1}}`
+				return append(scripted.Encode("<tool_call>\n"+call+"\n</tool_call>"), scripted.IMEnd), nil
+			})
+			s, _ := start(t, m.model, t.TempDir(), 0)
+			require.NoError(t, s.Pause(t.Context()))
+			require.NoError(t, s.Resume(Moved{Version: "1"}))
+			m.lost.Store(true)
+			began := time.Now()
+			_, err := s.Batch(t.Context(), 1)
+			require.ErrorIs(t, err, want)
+			require.Equal(t, want != nil, time.Since(began) < time.Minute)
+		})
+	}
 }
 
 func TestAnUpdateWaitsOutAnOutage(t *testing.T) {

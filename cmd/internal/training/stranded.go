@@ -57,8 +57,11 @@ func (s *Session) endIfStranded() {
 	mayHaveWeights := slices.ContainsFunc(s.run.Model.Can.Servers(), func(server policy.Server) bool {
 		return server.State != policy.ServerStale && server.State != policy.ServerLeft
 	})
+	// A rollout that has its replies can end without a server, and the trainer then sends its next weights.
+	mayFinish := mayHaveWeights || !s.run.IsBlocked()
 	s.mu.Lock()
-	if mayHaveWeights || !errors.As(s.lostWeightsErr, new(impossibleReload)) || s.expectsUpdate() || s.ended != nil {
+	// The job does not count the rollouts of an evaluation.
+	if mayHaveWeights || mayFinish && s.policyUsers == 0 || !errors.As(s.lostWeightsErr, new(impossibleReload)) || s.expectsUpdate() || s.ended != nil {
 		s.strandedSince = time.Time{}
 	} else if s.strandedSince.IsZero() {
 		s.strandedSince = time.Now()
