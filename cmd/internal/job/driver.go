@@ -56,8 +56,6 @@ type Driven struct {
 	CountRest func()
 	// ReportTrainer gives the summary the trainer's share of the time so far.
 	ReportTrainer func(tally.Trainer)
-	// IsBlocked reports whether the running rollouts all wait for a server that is gone, also those of workers.
-	IsBlocked func() bool
 
 	feed *feed
 	sink *driverSink
@@ -97,7 +95,6 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 		TasksHash:     rollout.DeriveID(l.Sources.fingerprint(), l.Schedule.Order().Hash()),
 		CountRest:     func() { r.rested.Add(1) },
 		ReportTrainer: r.timeAccount.setTrainer,
-		IsBlocked:     r.isBlocked,
 		feed:          f,
 		sink:          sink,
 	}
@@ -115,13 +112,6 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config)
 	}
 	defer sink.close()
 	return true, r.runEngine(ctx, c, t.Driver, sink)
-}
-
-func (r *running) isBlocked() bool {
-	p := rundir.Progress{InFlight: r.count.InFlight.Load()}
-	r.live.AddServers(&p, r.outageWait)
-	r.live.Plan.Workers.Progress(&p)
-	return int64(p.Waiting) >= max(1, p.InFlight)
 }
 
 // Task returns the task that the order of tasks has picked. playable is false if the job skips that task.

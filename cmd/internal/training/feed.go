@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job/rundir"
@@ -118,7 +117,6 @@ func (s *Session) Took(finished engine.Group) error {
 	s.change(func() {
 		g := s.playing[finished.Task.Key()]
 		delete(s.playing, finished.Task.Key())
-		s.strandedSince = time.Time{} // a worker may have servers of its own
 		s.took++
 		r.number = s.took
 		g.result = r

@@ -3,7 +3,6 @@ package training
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"sync"
@@ -100,9 +99,7 @@ func startPlan(t *testing.T, c Config, p *job.Plan, dir string) (s *Session, end
 	var running sync.WaitGroup
 	running.Go(func() {
 		_, err := p.Run(ctx, job.Options{Out: dir, Resume: true, Stop: ctx.Done()})
-		if !errors.Is(err, ErrEnded) { // the session itself has ended the job, which its calls report
-			assert.NoError(t, err)
-		}
+		assert.NoError(t, err)
 		s.End(err)
 	})
 	end = func() { cancel(); running.Wait() }

@@ -34,7 +34,6 @@ func (s *Session) Watch(ctx context.Context) {
 		} else {
 			failures++
 		}
-		s.endIfStranded()
 	}
 }
 
@@ -70,7 +69,7 @@ func (s *Session) reloadRestarted(ctx context.Context) bool {
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: a restart, another job or a failed update has cost the weights %q, and focus cannot load them again: %w. They get work when a later load succeeds. "+
-			"If no server is left, the job stops: then start the trainer again from its last checkpoint, and let it send its weights before the first batch", servers, w.Version, err)
+			"If no server is left, the job stops after run.outage_wait: then start the trainer again from its last checkpoint, and let it send its weights before the first batch", servers, w.Version, err)
 		s.noteLostWeights(err)
 		s.run.Plan.Warnings.WarnAbout(notice.WeightsUpdate, servers, err.Error())
 		return false
@@ -83,11 +82,11 @@ func (s *Session) reloadRestarted(ctx context.Context) bool {
 // reload gives w to the servers that have restarted, if the folder still has these weights.
 func (s *Session) reload(ctx context.Context, w Weights) error {
 	if w.Path == "" {
-		return impossibleReload{errors.New("they did not come from update_weights")}
+		return errors.New("they did not come from update_weights")
 	}
 	unchanged := func() error { return w.Stamp.Check(w.Path) }
 	if err := unchanged(); err != nil {
-		return impossibleReload{fmt.Errorf("%w; a new folder for each update prevents that", err)}
+		return fmt.Errorf("%w; a new folder for each update prevents that", err)
 	}
 	s.change(func() { s.reloading = true })
 	defer s.change(func() { s.reloading = false })

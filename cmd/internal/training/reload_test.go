@@ -19,7 +19,6 @@ import (
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/policy"
-	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -140,53 +139,6 @@ func TestWeightsThatCannotBeProvenAreNotReloaded(t *testing.T) {
 			end() // otherwise the running job could meet the next error, and fail with it
 			s.End(blame.ErrStillGone)
 			require.ErrorContains(t, s.Ready(t.Context()), "start the trainer again")
-		})
-	}
-}
-
-func TestAJobEndsAtOnceIfItsTrainerWaitsForWeightsThatOnlyItHas(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newRestartable()
-		s, _ := start(t, m.model, t.TempDir(), 0)
-		send := func(version rollout.PolicyVersion) {
-			require.NoError(t, s.Pause(t.Context()))
-			m.lost.Store(false)
-			require.NoError(t, s.Resume(Moved{Version: version}))
-		}
-		send("1")
-		m.lost.Store(true)
-		time.Sleep(10 * time.Minute)
-		send("2") // a trainer that was busy with its step can go on
-
-		m.lost.Store(true)
-		began := time.Now()
-		err := s.WithPolicy(t.Context(), func(policy.Policy) error { return s.await(t.Context(), func() bool { return false }) })
-		require.ErrorIs(t, err, blame.ErrStillGone)
-		require.ErrorContains(t, err, "start the trainer again")
-		require.Less(t, time.Since(began), time.Minute)
-	})
-}
-
-func TestAJobWithoutWeightsEndsOnlyIfItsRolloutsWaitForAServer(t *testing.T) {
-	for name, want := range map[string]error{"they are slow": nil, "they find no server": blame.ErrStillGone} {
-		runInBubble(t, name, func(t *testing.T) {
-			m := newRestartable()
-			m.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
-				if want != nil {
-					return nil, blame.Mark(blame.Gone, policy.ErrNoServer)
-				}
-				time.Sleep(time.Minute)
-				call := `{"name": "submit", "arguments": {"answer": 1}}`
-				return append(scripted.Encode("<tool_call>\n"+call+"\n</tool_call>"), scripted.IMEnd), nil
-			})
-			s, _ := start(t, m.model, t.TempDir(), 0)
-			require.NoError(t, s.Pause(t.Context()))
-			require.NoError(t, s.Resume(Moved{Version: "1"}))
-			m.lost.Store(true)
-			began := time.Now()
-			_, err := s.Batch(t.Context(), 1)
-			require.ErrorIs(t, err, want)
-			require.Equal(t, want != nil, time.Since(began) < time.Minute)
 		})
 	}
 }

@@ -83,10 +83,6 @@ type Session struct {
 	// reloading says that servers which have restarted load the weights again. lostWeightsErr says why some cannot.
 	reloading      bool
 	lostWeightsErr error
-	// strandedSince is the time from which the trainer has waited, with no server that has its weights and no group
-	// that has finished. It is zero otherwise.
-	strandedSince time.Time
-	habits        updateHabits
 	// playing has the groups that the engine has.
 	playing map[rollout.TaskID]*group
 	// calls has the open calls that play the trainer's own rows.
@@ -174,9 +170,6 @@ func (s *Session) Ready(ctx context.Context) error { return s.await(ctx, func() 
 // End says that the job has ended, with an error or nil. All calls return then.
 func (s *Session) End(err error) {
 	s.change(func() {
-		if errors.Is(err, ErrEnded) && s.ended != nil {
-			return // the session has ended the job, and knows why
-		}
 		s.ended = ErrEnded
 		if err != nil {
 			s.ended = fmt.Errorf("%w: %w", ErrEnded, err)

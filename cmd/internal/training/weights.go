@@ -153,7 +153,6 @@ func (s *Session) beginMove(ctx context.Context) error {
 		// the servers may have other weights.
 		refusal = s.life.move(s.run)
 		s.weights.moving = refusal == nil
-		s.noteMove()
 		s.tick()
 		return true
 	})
