@@ -207,9 +207,11 @@ def check_export(found: Findings, run: Run, output: str, *, notes: bool) -> None
                 turns += [turn for turn in used if not turn.untrained and fold[-1].ended]
         own = {turn.id: (tokens.reasoning(turn.text), tokens.answer(turn.text)) for turn in turns}
         targets = [target for line in lines.get((rollout_id, agent), []) for target in targets_of(line)]
+        # A branch that begins after the last turn of an agent has nothing new of that agent.
+        is_shared = rollout.env == "agents" and all(turn.node != rollout.last["branch"][-1] for turn in turns)
         found.need(
             "export rollouts",
-            targets or any(reply.rewritten for reply in rollout.replies) or not rollout.replies[-1].turns,
+            targets or is_shared or any(reply.rewritten for reply in rollout.replies) or not rollout.replies[-1].turns,
         )
         found.at(rollout.place).equal("export has foreign targets", set(targets) - set(own.values()), set())
         got += targets
