@@ -34,7 +34,7 @@ class SentGroup:
     """A group as the job has sent it.
 
     task: the JSON of its whole task if that has large values, to which the rows only refer. Otherwise it is empty.
-    keeps_references: says that `info` keeps these references when the rows are read.
+    keeps_references: says that `info` keeps these references in a table.
     files: those of its pictures, by their hashes.
     """
 
@@ -59,11 +59,7 @@ class SentGroup:
         return resolve
 
     def rows(self) -> list[Row]:
-        tasks = Tasks(self.resolver())
-        rows = list(_rows_of(self.record, tasks))
-        for row in rows if self.repeats_task else ():
-            row["info"] = tasks.repeated(row["info"], self.task)
-        return self._with_files(rows)
+        return self._with_files(list(_rows_of(self.record, Tasks(self.resolver()))))
 
     def views(self) -> list[Row]:
         return self._with_files(viewed_rows(self.record, Tasks(self.resolver())))
@@ -90,7 +86,8 @@ class SentGroup:
         if self.keeps_references:
             IN_TABLES[self] = tasks.head(record["info"][0].as_py()).stored, self.resolver()
             return record
-        infos = pa.array(tasks.repeated(text, self.task) for text in record["info"].to_pylist())
+        whole = self.task.decode()
+        infos = pa.array(tasks.repeated(text, whole) for text in record["info"].to_pylist())
         columns = [infos if name == "info" else record[name] for name in record.schema.names]
         return pa.RecordBatch.from_arrays(columns, schema=record.schema)
 
@@ -110,7 +107,8 @@ def viewed_rows(record: pa.RecordBatch, tasks: Tasks | None = None) -> list[Row]
         columns["arrays"] = [array_entries(cell.values) for cell in record["arrays"]]
     columns |= {name: record[name].to_pylist() for name in names if name not in columns}
     rows = (dict(zip(columns, cells, strict=True)) for cells in zip(*columns.values(), strict=True))
-    return list(_with_added_keys(rows, record.schema, tasks or Tasks()))
+    tasks = tasks or Tasks()
+    return [row | {"info": tasks.attached(row["info"])} for row in _with_added_keys(rows, record.schema, tasks)]
 
 
 def array_entries(entries: pa.StructArray) -> list[dict[str, Any]]:

@@ -106,7 +106,7 @@ class Row(_Return, _Added, _SinceFormat4, _SinceFormat5):
 def info(row: Row) -> dict[str, Any]:
     """Returns the column `info` as a dictionary: the task, each turn, and why a sequence is not valid.
 
-    The task has all its values, also the large ones to which the column only refers. For a sequence that comes from a
+    The task has all its values, also the large ones to which a view or a table only refers. For a sequence that comes from a
     table or from your own reader, this process must still have its batch, or have opened the run with `Run(folder)`.
     """
     found = stored_info(row)

@@ -326,14 +326,16 @@ class Run:
 
 def _rows_of(batch: pa.RecordBatch, tasks: _large.Tasks) -> Iterator[Row]:
     # One by one, because Python objects are larger than the batch.
-    return _with_added_keys((batch.slice(i, 1).to_pylist()[0] for i in range(batch.num_rows)), batch.schema, tasks)
+    rows = (batch.slice(i, 1).to_pylist()[0] for i in range(batch.num_rows))
+    for row in _with_added_keys(rows, batch.schema, tasks):
+        row["info"] = tasks.repeated(row["info"])
+        yield row
 
 
 def _with_added_keys(rows: Iterable[dict[str, Any]], schema: pa.Schema, tasks: _large.Tasks) -> Iterator[Row]:
     added = {**_NEW_COLUMNS, "method": _method(schema.metadata or {})}
     for row in rows:
         task = tasks.head(row["info"]).stored
-        row["info"] = tasks.attached(row["info"])
         yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
 
 

@@ -72,13 +72,15 @@ class LargeColumnsTest(unittest.TestCase):
                 exported = run.export(self.dir / f"{mode}.jsonl", keep_columns=True, task="a").read_text()
                 self.assertEqual({json.loads(line)["document"] for line in exported.splitlines()}, {DOCUMENT})
 
-    def test_rows_share_a_value(self) -> None:
-        rows = next(group for group in Run(played("once")).groups() if group[0]["task_id"] == "a")
-        self.assertIs(*(info(row)["task"]["meta"]["document"] for row in (rows[0], rows[-1])))
+    def test_the_text_of_a_row_is_that_of_a_run_which_repeats_the_task(self) -> None:
+        once, repeat = ({row["task_id"]: task_of(row) for row in Run(played(mode)).rows()} for mode in ("once", "repeat"))
+        self.assertEqual(once, repeat)
+        self.assertEqual({name: task["meta"] for name, task in once.items()}, COLUMNS)
 
     def test_a_pickle_needs_no_folder(self) -> None:
         copy = shutil.copytree(played("once"), self.dir / "copy")
         sent = pickle.dumps(list(Run(copy).rows()))
+        of_table = Run(copy).to_pandas().to_dict("records")
         (copy / "columns" / HASH).write_text('"another"')
         with self.assertRaisesRegex(RunError, "is damaged"):
             list(Run(copy).episodes())
@@ -86,19 +88,24 @@ class LargeColumnsTest(unittest.TestCase):
         rows = pickle.loads(sent)
         self.assert_whole(rows)
         with self.assertRaisesRegex(ValueError, r"call Run\(folder\) first"):
-            for row in json.loads(json.dumps(rows)):
+            for row in of_table:
                 info(row)
 
     def test_the_batch_of_a_job(self) -> None:
         for mode in "repeat", "once":
             with self.subTest(mode), Job(JOB, out=self.dir / mode, set=settings(mode)) as job:
                 batch = job.play(ROWS)
+                first, *_, last = batch[0].views()
+                self.assertIs(*(info(row)["task"]["meta"]["document"] for row in (first, last)))
                 self.assert_whole(batch.table.to_pylist())
                 plain = self.of_another_client(job)
                 job.close()
-                stored = sorted(row["info"] for row in Run(self.dir / mode).rows() if row["draw"] in draws(batch))
+                run = Run(self.dir / mode)
+                stored = sorted(row["info"] for row in run.rows() if row["draw"] in draws(batch))
+                in_table = sorted(run.to_pandas().query(f"draw in {list(draws(batch))}")["info"])
+                self.assertEqual({row["task_id"]: task_of(row)["meta"] for row in batch.rows()}, COLUMNS)
                 self.assertEqual(sorted(row["info"] for row in batch.rows()), stored)
-                self.assertEqual(sorted(batch.table["info"].to_pylist()), stored)
+                self.assertEqual(sorted(batch.table["info"].to_pylist()), in_table)
                 shutil.rmtree(self.dir / mode)
                 self.assert_whole(batch.table.to_pylist())
                 self.assert_whole(pickle.loads(pickle.dumps(batch)).rows())
@@ -116,6 +123,10 @@ class LargeColumnsTest(unittest.TestCase):
             table = pa.ipc.open_stream(answer.read()).read_all()
         table.validate(full=True)
         return table
+
+
+def task_of(row: Any) -> Any:
+    return json.loads(row["info"])["task"]
 
 
 def draws(batch: Any) -> set[int]:

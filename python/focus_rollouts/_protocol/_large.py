@@ -36,6 +36,11 @@ class WholeTask:
     def __init__(self, read: Callable[[], Json]) -> None:
         self.read = functools.cache(read)
 
+    @functools.cached_property
+    def text(self) -> str:
+        """The task as JSON."""
+        return json.dumps(self.read(), ensure_ascii=False, separators=(",", ":"))
+
     def __reduce__(self) -> tuple[Any, ...]:
         return _in_memory, (self.read(),)
 
@@ -110,9 +115,13 @@ class Tasks:
         info.task = head.whole
         return info
 
-    def repeated(self, text: str, whole: bytes) -> str:
-        """Returns the text of an `info` with the JSON of its whole task."""
-        return _START + whole.decode() + text[len(self.head(text).text) :]
+    def repeated(self, text: str, whole: str = "") -> str:
+        """Returns the text of an `info` with values in place of its references.
+
+        whole: the JSON of the whole task, if the caller has it as the job wrote it.
+        """
+        head = self.head(text)
+        return _START + (whole or head.whole.text) + text[len(head.text) :] if "large" in head.stored else text
 
 
 def resolved(stored: Json, read: Callable[[str], bytes]) -> Json:
