@@ -348,7 +348,7 @@ def rollout_of(job: Job, rows: list[Json]) -> Rollout:
     turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
     if job.envs[source] == "agents":
         # x begins each round, and a fold belongs to the round of the next reply.
-        rounds = {}
+        rounds: dict[Turn, int] = {}
         for own in grouped(turns, lambda turn: turn.agent).values():
             rounds |= {turn: sum(not earlier.fold for earlier in own[:at]) for at, turn in enumerate(own)}
         turns.sort(key=lambda turn: (rounds[turn], turn.agent == "o"))
