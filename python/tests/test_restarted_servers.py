@@ -142,7 +142,7 @@ class RestartedServersTest(unittest.TestCase):
 
     def test_a_folder_that_has_the_next_step_ends_the_job(self):
         fails = self.assertRaisesRegex(JobError, "(?s)did not come back.*start the trainer again")
-        with fails, self.job("run") as job:
+        with fails, self.job("run", outage_wait="5s") as job:
             job.update_weights(self.folder, 1)
             self.train(8192)
             self.restart()
