@@ -35,7 +35,8 @@ func (a *Agent) pendingTextOf(s *rollout.State) pendingText {
 		// Each reply to a context manager's question begins with the question's prefill.
 		return pendingText{text: q.begin}
 	}
-	if w := branchdata.Get[pendingText](s); w.after == taskTurns(s) {
+	// Counting the turns walks the whole log, and most rollouts have no such text.
+	if w := branchdata.Get[pendingText](s); (w.say != nil || w.text != "") && w.after == taskTurns(s) {
 		return w
 	}
 	return pendingText{}
