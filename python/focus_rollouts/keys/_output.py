@@ -18,9 +18,9 @@ class Output(TypedDict, total=False):
     dir: _forms.Text
     """The folder of the run. It must not contain another run. Default runs/NAME. The flag --out takes precedence."""
     large_columns: _forms.Text
-    """Says how a task's ground truth and columns of 4 KiB or more are stored. With repeat, each training sequence
-    has them. With once, each is one file in the folder columns/. A resumed run cannot change it. Default
-    repeat."""
+    """Says how a task's ground truth and columns of 4 KiB or more are stored. With once, each is one file in the
+    folder columns/. With repeat, each training sequence has them, for a reader that follows no references. A
+    resumed run keeps its way. Default once."""
     max_mib: int
     """Limits the folder of a job that serves a trainer, in MiB: the oldest training sequences, their images and
     large columns, and lines of logs are deleted. The images of delivered batches stay while these fit into half
