@@ -188,7 +188,7 @@ func TestTablesAreComplete(t *testing.T) {
 		{"docs/reference/formats.md", "dataset/schema.go", `(?:Name:|Column +=) "(\w+)"`},
 		{"docs/reference/formats.md", "dataset/manifest.go", `json:"(\w+)`},
 		{"docs/reference/formats.md", "dataset/metadata.go", `"focus\.(\w+)"`},
-		{"docs/development.md", "go.mod", `(?m)^\t(\S+) v\S+$`},
+		{".github/DEPENDENCIES.md", "go.mod", `(?m)^\t(\S+) v\S+$`},
 	} {
 		var names []string
 		for _, file := range files(t, c.source) {
