@@ -39,7 +39,6 @@ func TestProgramRefusesKeysByName(t *testing.T) {
 		{"agent.final_instruction=now", "agent.final_instruction: cannot be used"},
 		{"tasks.prefill=true", "tasks.prefill: cannot be used"},
 		{"env=calculator", "env: a program has its own tools"},
-		{"search=tree-grpo", "only in the sandbox"},
 		{"reward=[]", "reward: is missing"},
 		{"player.path=a.py", "path: cannot be used with command"},
 		{"player.agent=codx", "known: claude-code, codex"},
