@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
 
 	"focus/agent"
 	contexts "focus/context"
@@ -122,4 +123,33 @@ func TestInheritedNotesCountAgainstTheTokensOfABranch(t *testing.T) {
 	f := parent.forks()[len(parent.forks())-1]
 	require.Positive(t, f.Rewrites.Len())
 	assert.Equal(t, 400, r.readBook("1", parent.pastAt(f)).Generated())
+}
+
+func TestACountInAReplayFindsTheFoldOfTheParentDespiteAClock(t *testing.T) {
+	r := openFolded(t, summarizer(t, contexts.SummarizeConfig{}), setup{Volatile: []string{`at \d+`}})
+	r.willRun(ownNotes)
+	play := func(branch string, past Past) played {
+		x := agent.Expansion{Task: rollout.Task{ID: "task"}, Branch: branch, Keep: true}
+		session := r.gateway.OpenAt(r.Context(), r.model, x, steadyWorkspace{}, past)
+		request := obj{"max_tokens": 100, "tools": []obj{{"name": "f", "input_schema": obj{"type": "object"}}}}
+		history := []obj{user("Solve it.")}
+		for i := range 7 {
+			request["messages"] = history
+			post(r.Context(), session, "/v1/messages/count_tokens", request)
+			_, answer := post(r.Context(), session, "/v1/messages", request)
+			content := gjson.Get(answer, "content")
+			result := obj{"type": "tool_result", "tool_use_id": content.Get("0.id").String(), "content": page(i) + "at " + branch}
+			history = append(history, assistant(content.Value()), user([]obj{result}))
+		}
+		s, err := session.Finish(rollout.StopAnswered, nil)
+		require.NoError(t, err)
+		return played{s, session.Record()}
+	}
+	parent := play("0", Past{})
+	f := parent.forks()[len(parent.forks())-1]
+	require.Positive(t, f.Rewrites.Len())
+	before := r.policy.Calls()
+	branch := play("1", parent.pastAt(f))
+	assert.EqualValues(t, 1, r.policy.Calls()-before, "only the last reply is sampled")
+	assert.Equal(t, parent.Generated(), branch.Generated())
 }

@@ -96,12 +96,8 @@ func (r *replayer) fillTurn(t *turn, known *node, messages []wire.Message, numbe
 	r.inexact = r.inexact || match.inexact
 	r.turnsLeft = slices.DeleteFunc(r.turnsLeft, func(i int) bool { return i == index })
 
-	// The new nodes keep the program's text, so that its later requests match. But the model sees the parent's,
-	// such as "took 0.25s" for "took 0.31s", because the parent's replies were sampled after that text.
 	original := r.past.Turns[index]
-	for n := t.lastMessage; n != known; n = n.parent {
-		n.modelHistory = original.Conversation.Messages.Truncate(n.depth())
-	}
+	t.showTextsOf(original, known)
 	record := r.past.Record.Turns[index]
 	t.prompt = policy.Prompt{Tokens: original.Prefix(), Covers: len(messages), Prefill: record.Opening}
 	t.changesHeader = record.ChangesHeader
@@ -122,6 +118,15 @@ func (r *replayer) fillTurn(t *turn, known *node, messages []wire.Message, numbe
 	t.parentReply.Status = original.Status
 	t.parentReply.Attempts = original.Attempts
 	return nil, nil
+}
+
+// showTextsOf gives the model the texts of a parent's turn in the messages of t below the node known. The nodes keep the
+// program's text, so that its later requests match. But the model sees the parent's, such as "took 0.25s" for
+// "took 0.31s", because the parent's replies were sampled after that text.
+func (t *turn) showTextsOf(original *rollout.Turn, known *node) {
+	for n := t.lastMessage; n != known; n = n.parent {
+		n.modelHistory = original.Conversation.Messages.Truncate(n.depth())
+	}
 }
 
 // startBranch makes t, which is at the branch point, the first turn that the branch samples.

@@ -56,6 +56,10 @@ func (s *scheduler) turnToCount(req *wire.Request) (*turn, error) {
 	if anchor := t.lastMessage.anchor; anchor != nil {
 		t.anchor = anchor.source
 	}
+	// With its own volatile texts, a replay would miss the view of the parent, and pay for other notes.
+	if index, _, mismatch := s.replayer.findInParent(t, messages, 0); mismatch == nil {
+		t.showTextsOf(s.replayer.past.Turns[index], found.end)
+	}
 	t.requestedAt = s.clock
 	t.beginView()
 	return t, nil
