@@ -14,12 +14,13 @@
 //  4. The time in which any model has a request is not the program's, nor is its wait for a CPU. A program that
 //     gives up a request is played again from the log. The default time limit is an outage if other tasks hang too.
 //  5. No process of a rollout outlives it, or the job. On the host, a supervisor of package child sees to that.
-//  6. A rollout that has ended with a score is logged whole, so its program does not run again.
-//  7. In a sandbox, a rollout branches by a replay: the program starts again on the files after the task's setup,
-//     gets the recorded replies, and so runs its tools again. Nothing is restored, so no tool runs twice on a file.
-//  8. A turn is no branch point while a process runs that was not running at the first request.
-//  9. At the branch point, each path must have the parent's hash. Only the home that focus has made for the program
-//     is left out, which no task knows, and there only the files that no reply has named.
+//  6. A rollout that has ended with a score is logged whole, so its program does not run again. With a context manager,
+//     a rollout that has or is a branch is not: it is played again with the logged replies.
+//  7. A rollout branches by a replay: the program starts again, gets the recorded replies, and so runs its tools again.
+//     A sandbox starts with the files after the task's setup. On the host, only the requests are compared, and exactly.
+//  8. In a sandbox, a turn is no branch point while a process runs that was not running at the first request.
+//  9. At the branch point, each path of a sandbox must have the parent's hash. Only the home that focus has made for the
+//     program is left out, which no task knows, and there only the files that no reply has named.
 //  10. A branch that fails a check is dropped. It is logged and counted, has no score, and is not tried again.
 //  11. A branch has the time that its parent had left. A logged branch is used only with the same run of its parent.
 //  12. In a sandbox, git writes one date for all that a program does: the real time at which the tree's first program started.

@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import book
 import token_script
-from focus_rollouts import Job, Run
+from focus_rollouts import Job, JobError, Run
 from waiting import wait_until
 
 FOCUS, HERE = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parent
@@ -158,6 +158,10 @@ class FoldsTest(unittest.TestCase):
         self.addCleanup(worker.kill)
         with Job(self.job(player=COMMAND, context="manager.py"), out="run", listen=address) as job:
             self.assertEqual([(list(row["token_ids"]), row["reward"]) for row in job.batch(1).rows()], want)
+
+    def test_rollouts_from_outside_cannot_have_twins(self):
+        path = self.job(player={"kind": "program"}, search={"kind": "pairs", "steps": 2})
+        self.assertRaisesRegex(JobError, "must be able to start the program again", Job, path, out="outside")
 
     def test_a_manager_that_writes_or_acts_is_refused_at_the_start(self):
         for line, refusal in {
