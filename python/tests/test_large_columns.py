@@ -73,7 +73,9 @@ class LargeColumnsTest(unittest.TestCase):
                 self.assertEqual({json.loads(line)["document"] for line in exported.splitlines()}, {DOCUMENT})
 
     def test_the_text_of_a_row_is_that_of_a_run_which_repeats_the_task(self) -> None:
-        once, repeat = ({row["task_id"]: task_of(row) for row in Run(played(mode)).rows()} for mode in ("once", "repeat"))
+        once, repeat = (
+            {row["task_id"]: task_of(row) for row in Run(played(mode)).rows()} for mode in ("once", "repeat")
+        )
         self.assertEqual(once, repeat)
         self.assertEqual({name: task["meta"] for name, task in once.items()}, COLUMNS)
 
