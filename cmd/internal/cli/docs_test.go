@@ -22,7 +22,7 @@ func TestExamplesFitTheSchema(t *testing.T) {
 		files, err := filepath.Glob(dir)
 		require.NoError(t, err)
 		for _, name := range files {
-			if strings.Contains(name, "/module/") || filepath.Base(name) == "kubernetes.yaml" || filepath.Base(name) == "replies.yaml" || strings.HasPrefix(filepath.Base(name), "alerts") {
+			if strings.Contains(name, "/module/") || filepath.Base(name) == "kubernetes.yaml" || filepath.Base(name) == "replies.yaml" || strings.HasPrefix(filepath.Base(name), "alerts") || strings.HasPrefix(filepath.Base(name), "dashboard") {
 				continue // the first has a kind of its own, and the others are no jobs of focus
 			}
 			n++
