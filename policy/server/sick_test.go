@@ -108,6 +108,17 @@ func TestALateLoadNeverReplacesNewerWeights(t *testing.T) {
 	})
 }
 
+func TestALatePauseNeverStopsAReplicaThatIsBack(t *testing.T) {
+	inWard(t, byFolder, byFolder, checkpointsFor(t, byFolder), func(t *testing.T, w *ward) {
+		var hung atomic.Bool
+		heal := w.infect("a", illness{hits: func(path string) bool { return path == "/pause" && !hung.Swap(true) }})
+		w.update()
+		time.Sleep(time.Minute) // a reload would succeed at once
+		heal()
+		w.requireReturn()
+	})
+}
+
 func TestALoadThatIsSlowEverywhereIsNoFault(t *testing.T) {
 	inWard(t, byFolder, byFolder, checkpointsFor(t, byFolder), func(t *testing.T, w *ward) {
 		for host, minutes := range map[string]time.Duration{"a": 12, "b": 4, "c": 6} {

@@ -8,7 +8,8 @@ import (
 
 // LateLoads keeps the requests for a load open for which no update waits any more. The server may still finish such a
 // load, and would then replace any newer weights under their label. So it gets no other load before it has answered,
-// or the connection has ended. The zero value is ready for use, and is safe for concurrent use.
+// or the connection has ended. The pause before a load counts as a part of it, because a late pause would stop a server
+// that is back at work. The zero value is ready for use, and is safe for concurrent use.
 type LateLoads struct {
 	mu sync.Mutex
 	// last has the last late load of each server, by its address.

@@ -121,6 +121,10 @@ func (r *replica) version(ctx context.Context) (string, error) {
 func (r *replica) pause(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pauseLimit)
 	defer cancel()
+	return r.update.Late.send(ctx, r.conn.Name, r.requestPause)
+}
+
+func (r *replica) requestPause(ctx context.Context) error {
 	if !r.sglang() {
 		return r.post(ctx, "/pause?mode=abort&clear_cache=true", object{})
 	}
