@@ -53,6 +53,7 @@ def loop(model: transformers.PreTrainedModel, prompt: int, reply: int, flags: li
     mask = [0] * prompt + [1] * reply
     row: dict[str, Any] = {"valid": 1, "temperature": 1.0, "anchor_logprobs": None, "logprobs": [0.0] * len(mask)}
     row |= dict.fromkeys(("loss_mask", "weights", "advantages"), mask)
+    row["group_id"] = "only"
     # The second pack runs beside the gradients of the first.
     rows = [row | {"token_ids": random_ids(prompt, 0) + random_ids(reply, 1 + i)} for i in range(2 * count)]
     with mock.patch.dict(script["learn"].__globals__, check_logprobs=lambda *_: 0.0):
