@@ -24,9 +24,20 @@ shards = sorted(pathlib.Path(folder).glob("shards/samples-*.arrows"))
 stored = [row for shard in shards for row in pa.ipc.open_stream(shard).read_all().to_pylist()]
 assert stored, "the run has no rows"
 
+
+def whole_info(text: str) -> object:
+    """Parses an `info`, and puts each large value of its task in the place of the reference."""
+    info = json.loads(text)
+    for *parents, name in info.get("task", {}).pop("large", ()):
+        holder = functools.reduce(dict.__getitem__, parents, info["task"])
+        holder[name] = json.loads(pathlib.Path(folder, "columns", holder[name]["sha256"]).read_bytes())
+    return info
+
+
 run = Run(folder, verify=True)
 for want, got in zip(stored, run.rows(), strict=True):
-    assert want.items() <= dict(got).items(), f"Python reads {want['sample_id']} differently"
+    expected, found = want | {"info": whole_info(want["info"])}, dict(got) | {"info": json.loads(got["info"])}
+    assert expected.items() <= found.items(), f"Python reads {want['sample_id']} differently"
 
 
 @functools.cache  # a rollout with folds has many rows
