@@ -11,6 +11,8 @@ import (
 	"focus/policy/internal/checkpoint"
 )
 
+const checksumStep = "the request for checksums"
+
 // usesChecksums reports whether this update should ask the servers for checksums of their weights, which takes time.
 // Checksums do not cover a LoRA adapter.
 func (u *Update) usesChecksums() bool {
@@ -25,17 +27,33 @@ func (u *Update) readChecksumsBefore(ctx context.Context, all []*replica) {
 		return
 	}
 	unknown := slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.sumsBefore != nil || r.maySleep })
-	u.readingWeights(ctx, unknown, "the request for checksums", func(r *replica, ctx context.Context) error {
+	u.readingWeights(ctx, unknown, pacedStep{what: checksumStep, run: func(r *replica, ctx context.Context) error {
 		r.sumsBefore = r.readChecksums(ctx)
 		return ctx.Err()
-	})
+	}})
 }
 
 // readChecksumsAfter gets the checksums of the servers' new weights.
 func (u *Update) readChecksumsAfter(ctx context.Context, all []*replica) {
-	u.readingWeights(ctx, all, "the request for checksums", func(r *replica, ctx context.Context) error {
+	u.readingWeights(ctx, all, pacedStep{what: checksumStep, run: func(r *replica, ctx context.Context) error {
 		r.sumsAfter = r.readChecksums(ctx)
 		return ctx.Err()
+	}})
+}
+
+// seemsLoaded reports whether a replica's checksums have changed, or are those of the checkpoint. It also holds if the
+// update has no checksums of the replica, because its peers could then prove nothing by theirs.
+func (r *replica) seemsLoaded(ctx context.Context) bool {
+	if !r.update.usesChecksums() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, Patience(r.update.History.took[checksumStep]))
+	defer cancel()
+	r.sumsAfter = r.readChecksums(ctx)
+	digests := r.update.Checkpoint.Digests()
+	return ctx.Err() == nil && !slices.ContainsFunc(copiesOf(r), func(c weightsCopy) bool {
+		_, other := c.after.matches(digests)
+		return other > 0 && (c.before == nil || c.unchanged())
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -17,31 +18,45 @@ func Patience(took time.Duration) time.Duration { return answerLimit + maxSlowdo
 // readRate is the speed, in bytes a second, from which a checkpoint's size gives the usual time to read it.
 const readRate = 1 << 30
 
+// doubtedPatience is the time that a load gets while no replica can show that it has done one.
+const doubtedPatience = 10 * time.Minute
+
 var errSilent = errors.New("gave no answer")
 
-// together is like [each], for a step that is the same work on each replica. A large model is slow on all of them, so
-// only a replica that has finished the step sets a time limit for the others. what names the step in their errors.
-func together(ctx context.Context, all []*replica, what string, step func(*replica, context.Context) error) {
-	paced(ctx, all, what, 0, step)
+// pacedStep is a step that is the same work on each replica. A large model is slow on all of them, so only a replica
+// that has finished the step sets a time limit for the others.
+type pacedStep struct {
+	// what names the step in the errors of replicas that are too late.
+	what string
+	run  func(*replica, context.Context) error
+	// usual is the least time that the step counts as having taken.
+	usual time.Duration
+	// wasDone reports whether a replica that has finished has really done the work. It may be nil. It is asked only when
+	// others are about to be given up on.
+	wasDone func(*replica, context.Context) bool
+}
+
+// together is like [each], for a [pacedStep].
+func together(ctx context.Context, all []*replica, what string, run func(*replica, context.Context) error) {
+	pacedStep{what: what, run: run}.on(ctx, all)
 }
 
 // readingWeights is like [together], for a step that reads all the weights. A broken replica can answer at once without
 // doing that, so the others always get the time that the size of the checkpoint and the last update suggest.
-func (u *Update) readingWeights(ctx context.Context, all []*replica, what string, step func(*replica, context.Context) error) {
+func (u *Update) readingWeights(ctx context.Context, all []*replica, step pacedStep) {
 	h := u.History
-	usual := h.took[what]
+	step.usual = h.took[step.what]
 	if u.Checkpoint != nil {
-		usual = max(usual, time.Duration(u.Checkpoint.Bytes/readRate)*time.Second)
+		step.usual = max(step.usual, time.Duration(u.Checkpoint.Bytes/readRate)*time.Second)
 	}
 	if h.took == nil {
 		h.took = map[string]time.Duration{}
 	}
-	h.took[what] = cmp.Or(paced(ctx, all, what, usual, step), h.took[what])
+	h.took[step.what] = cmp.Or(step.on(ctx, all), h.took[step.what])
 }
 
-// paced runs a step on all replicas. One that is faster than usual counts as if it had taken that long. paced returns the
-// time of the slowest one that has finished, or 0.
-func paced(ctx context.Context, all []*replica, what string, usual time.Duration, step func(*replica, context.Context) error) (slowest time.Duration) {
+// on runs the step on all replicas, and returns the time of the slowest one that has finished, or 0.
+func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duration) {
 	began := time.Now()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -49,24 +64,31 @@ func paced(ctx context.Context, all []*replica, what string, usual time.Duration
 	ended := make(chan *replica)
 	for _, r := range stepping {
 		go func() {
-			r.err = step(r, ctx)
+			r.err = s.run(r, ctx)
 			ended <- r
 		}()
 	}
 	var limit <-chan time.Time
-	for waiting, finished := len(stepping), 0; waiting > 0; {
+	var finished []*replica
+	for waiting := len(stepping); waiting > 0; {
 		select {
 		case <-limit:
+			left := doubtedPatience - time.Since(began)
+			if left > 0 && s.wasDone != nil && !slices.ContainsFunc(finished, func(r *replica) bool { return s.wasDone(r, ctx) }) {
+				// A replica that has only pretended would push out the healthy ones, whose checksums expose it.
+				limit = time.After(left)
+				continue
+			}
 			giveUp(errSilent)
 		case r := <-ended:
 			waiting--
 			if r.err == nil {
-				finished++
+				finished = append(finished, r)
 				slowest = time.Since(began)
 				// One fast replica among many may only have had the files in its page cache, so it counts for less.
-				limit = time.After(time.Until(began.Add(Patience(max(slowest, usual)) * time.Duration(max(1, waiting/finished)))))
+				limit = time.After(time.Until(began.Add(Patience(max(slowest, s.usual)) * time.Duration(max(1, waiting/len(finished))))))
 			} else if errors.Is(context.Cause(ctx), errSilent) {
-				r.err = fmt.Errorf("%w to %s within %s, although another replica did", errSilent, what, time.Since(began).Round(time.Second))
+				r.err = fmt.Errorf("%w to %s within %s, although another replica did", errSilent, s.what, time.Since(began).Round(time.Second))
 			}
 		}
 	}

@@ -69,6 +69,7 @@ func TestAReplicaThatSkipsItsLoadDoesNotMakeTheOthersLate(t *testing.T) {
 	for name, before := range map[string]func(*testing.T, *Update){
 		"the last load was slow too": func(t *testing.T, u *Update) { require.NoError(t, run(t, *u, plain(t, 2))) },
 		"the checkpoint is large":    func(_ *testing.T, u *Update) { u.Checkpoint.Bytes = 14 << 30 },
+		"the first load is slow":     func(*testing.T, *Update) {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -93,6 +94,34 @@ func TestAReplicaThatSkipsItsLoadDoesNotMakeTheOthersLate(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The checksums of split tensors match no file, so only a peer shows that the step has changed them.
+func TestAReplicaThatOnlyItsPeerCanExposeDoesNotPushItOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers := []*gpu{{split: 2, ignores: true}, {split: 2}}
+		u := updateOf(t, servers...)
+		var err error
+		u.Servers[1], err = dialect.NewConn(u.Servers[1].Name, slowLoader{servers[1]})
+		require.NoError(t, err)
+		require.ErrorContains(t, run(t, u, plain(t, 3)), "had the same weights, and now differ")
+		require.True(t, servers[0].paused)
+		require.NotEqual(t, "v2", servers[0].label)
+	})
+}
+
+func TestAHungLoadIsGivenUpOnAlsoIfNoOtherLoadIsProven(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers := []*gpu{{split: 2}, {split: 2}}
+		u := updateOf(t, servers...)
+		var err error
+		u.Servers[1], err = dialect.NewConn(u.Servers[1].Name, hanging{servers[1], "/collective_rpc"})
+		require.NoError(t, err)
+		began := time.Now()
+		require.ErrorAs(t, run(t, u, plain(t, 1)), new(Partial))
+		require.Equal(t, doubtedPatience, time.Since(began))
+		require.Equal(t, "v2", servers[0].label)
+	})
 }
 
 func TestAReplicaThatSendsNoLogprobsAfterATrainersUpdateHasFailed(t *testing.T) {

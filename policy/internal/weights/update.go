@@ -140,7 +140,11 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 	}
 	drain()
 	u.readChecksumsBefore(ctx, all)
-	u.readingWeights(ctx, all, "the load", func(r *replica, ctx context.Context) error { return r.loadAndLabel(ctx, withHead) })
+	u.readingWeights(ctx, all, pacedStep{
+		what:    "the load",
+		run:     func(r *replica, ctx context.Context) error { return r.loadAndLabel(ctx, withHead) },
+		wasDone: (*replica).seemsLoaded,
+	})
 	u.checkFiles(ctx, all)
 	u.checkArrival(ctx, all)
 	together(ctx, all, "the end of the pause", (*replica).wakeAndResume)
