@@ -22,56 +22,81 @@ func editable(messages []rollout.Message) []rollout.Message {
 // A renderer trusts those ids, so the model would still read the reasoning that the manager has cleared. version is the
 // context version from which the manager has made the messages.
 func withoutEditedIDs(messages []rollout.Message, s *rollout.State, version int) []rollout.Message {
-	sampled := originals{}
+	open := unconfirmed{}
+	for i := range messages {
+		open.add(i, messages[i].Whole())
+	}
+	edited := map[int]rollout.Message{}
+	// A fold keeps recent replies, so the walk seldom goes far back.
 	for t := range s.History() {
+		if len(open) == 0 {
+			break
+		}
 		if t.Reply != nil && t.Reply.Earlier == nil {
-			sampled.add(t.Reply)
+			open.compare(t.Reply, edited)
 		}
 	}
 	// Some replies are only in the conversation and not in the log of turns, such as what is left of a reply after a
-	// rewrite inside it.
-	shown := originals{}
+	// rewrite inside it. Where the log has the ids, it has decided.
+	open.remove(func(r placedReply) bool {
+		_, decided := edited[r.position]
+		return decided
+	})
 	before, _ := s.Conversation(version)
 	for part := range before.Chunks() {
 		for i := range part {
-			shown.add(&part[i])
+			open.compare(&part[i], edited)
 		}
 	}
 	messages = slices.Clone(messages)
-	for i := range messages {
-		m := messages[i].Whole()
-		known, same := sampled.compare(&m)
-		if !known {
-			known, same = shown.compare(&m)
-		}
-		if known && !same {
-			m.Sampled = nil
-			messages[i] = m
-		}
+	for i, m := range edited {
+		m.Sampled = nil
+		messages[i] = m
 	}
 	return messages
 }
 
-// originals indexes unedited replies by the number of their sampled ids.
-type originals map[int][]*rollout.Message
+// placedReply is a reply with its position in a manager's messages.
+type placedReply struct {
+	position int
+	message  *rollout.Message
+}
 
-func (o originals) add(m *rollout.Message) {
+// unconfirmed has the replies for which no equal original has been found, by the number of their sampled ids.
+type unconfirmed map[int][]placedReply
+
+func (u unconfirmed) add(position int, m rollout.Message) {
 	if n := len(m.Sampled); n > 0 {
-		o[n] = append(o[n], m)
+		u[n] = append(u[n], placedReply{position, &m})
 	}
 }
 
-// compare reports whether an unedited reply has the same sampled ids as a message, and whether it also
-// has the same content.
-func (o originals) compare(m *rollout.Message) (known, same bool) {
-	for _, other := range o[len(m.Sampled)] {
-		if !slices.Equal(m.Sampled, other.Sampled) {
-			continue
+// compare confirms the replies that equal an original. One that has only its sampled ids is noted in edited, until
+// another original confirms it.
+func (u unconfirmed) compare(original *rollout.Message, edited map[int]rollout.Message) {
+	u.removeOfLength(len(original.Sampled), func(r placedReply) bool {
+		if !slices.Equal(r.message.Sampled, original.Sampled) {
+			return false
 		}
-		if content.Same(*m, *other) {
-			return true, true
+		if !content.Same(*r.message, *original) {
+			edited[r.position] = *r.message
+			return false
 		}
-		known = true
+		delete(edited, r.position)
+		return true
+	})
+}
+
+func (u unconfirmed) remove(goes func(placedReply) bool) {
+	for n := range u {
+		u.removeOfLength(n, goes)
 	}
-	return known, false
+}
+
+func (u unconfirmed) removeOfLength(n int, goes func(placedReply) bool) {
+	if left := slices.DeleteFunc(u[n], goes); len(left) > 0 {
+		u[n] = left
+	} else {
+		delete(u, n)
+	}
 }

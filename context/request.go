@@ -15,6 +15,9 @@ import (
 // A user message can also follow the results of tools, such as a screenshot does. That answers nothing, so the messages
 // which have followed the last reply in words stay open too.
 func (c *Compaction) openRequest() (positions []int) {
+	if !slices.ContainsFunc(c.Messages[min(c.SeedLen(), len(c.Messages)):], isSaid) {
+		return nil // the log can be long, so it is read only if it can matter
+	}
 	opening, asides := c.saidByEnvironment()
 	inLatest := true
 	for i := len(c.Messages) - 1; i >= c.SeedLen(); i-- {

@@ -68,6 +68,8 @@ type State struct {
 	Hint *Hint `json:"-"`
 
 	log List[*Turn]
+	// tagged counts the turns of the log, because the limit of steps needs that before each request.
+	tagged tagCounts
 	// past holds the earlier conversations, by context version.
 	past List[List[Message]]
 	// logged is the length of Messages at the last turn or rewrite.
@@ -75,6 +77,8 @@ type State struct {
 	// contextData is replaced and never changed, so branches share it.
 	contextData map[string]any
 }
+
+type tagCounts struct{ task, fold int }
 
 // NewState returns a rollout before its first turn.
 func NewState(task Task, seed []Message, env any, ws Workspace) State {
@@ -112,6 +116,14 @@ func (s State) Last() *Turn {
 // WithTurn appends turns to the log.
 func (s State) WithTurn(turns ...*Turn) State {
 	s.log = s.log.Append(turns...)
+	for _, t := range turns {
+		switch t.Tag {
+		case TagTask:
+			s.tagged.task++
+		case TagFold:
+			s.tagged.fold++
+		}
+	}
 	s.logged = s.Messages.Len()
 	return s
 }
@@ -354,13 +366,13 @@ func (s State) Replies() int {
 
 // Tagged counts the turns with a tag.
 func (s State) Tagged(tag Tag) int {
-	n := 0
-	for t := range s.Backward() {
-		if t.Tag == tag {
-			n++
-		}
+	switch tag {
+	case TagTask:
+		return s.tagged.task
+	case TagFold:
+		return s.tagged.fold
 	}
-	return n
+	return 0
 }
 
 // Folds counts the accepted folds. Several fold turns in a row can belong to one
