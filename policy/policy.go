@@ -225,6 +225,9 @@ type Description struct {
 	LogprobMode  string         `json:"logprob_mode"`
 	Window       int            `json:"window"`
 	Capabilities map[string]any `json:"capabilities,omitempty"`
+	// JoinsUserTo has the roles after which the chat template refuses a user message. A prompt has the text of such a
+	// message at the end of the message before it.
+	JoinsUserTo []rollout.Role `json:"joins_user_to,omitempty"`
 	// Weights is empty if Version already tells one model from another.
 	Weights Weights `json:"weights,omitzero"`
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/turn/content"
 	"focus/rollout"
 )
 
@@ -160,14 +161,6 @@ func join(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "\n\n")
 }
 
-// joinContent is join for the content of two messages, with their pictures. The result has a's other fields.
-func joinContent(a, b rollout.Message) rollout.Message {
-	if a.Content != "" && b.Content != "" {
-		a.Content += "\n\n"
-	}
-	return a.WithContentOf(b)
-}
-
 // moves reports whether the pictures of a message go to the next user message. Marks get their pictures in the
 // order of the messages, so one that the template would show must not overtake one that has moved.
 func (a *adapter) moves(shown bool) bool { return !shown || len(a.moved.Pictures) > 0 }
@@ -195,12 +188,12 @@ func (a *adapter) user(m rollout.Message, i int) {
 		before = before.WithContentOf(a.moved)
 		a.moved = rollout.Message{}
 	}
-	joined := joinContent(before, m)
+	joined := content.JoinMessages(before, m)
 	m.Content, m.Pictures = joined.Content, joined.Pictures
 	if n := len(a.out); n > 0 && m.Role == rollout.RoleUser {
 		last := &a.out[n-1]
-		if last.Role == rollout.RoleUser && a.t.limits.noUserTwice || last.Role == rollout.RoleTool && a.t.limits.noUserAfterResult {
-			last.Message = joinContent(last.Message, m)
+		if a.t.limits.joinsUserTo(last.Role) {
+			last.Message = content.JoinMessages(last.Message, m)
 			return
 		}
 	}

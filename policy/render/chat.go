@@ -62,6 +62,11 @@ func (c *Chat) Abilities() policy.Abilities {
 		a.Borrows = c.isContinue
 		a.Variables = t.variables
 		a.WithVariables = c.withVariables
+		for _, role := range []rollout.Role{rollout.RoleUser, rollout.RoleTool} {
+			if t.limits.joinsUserTo(role) {
+				a.Description.JoinsUserTo = append(a.Description.JoinsUserTo, role)
+			}
+		}
 	}
 	return a
 }

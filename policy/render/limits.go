@@ -50,6 +50,11 @@ type limits struct {
 	reasoning bool
 }
 
+// joinsUserTo reports whether the template refuses a user message after a message with this role.
+func (l *limits) joinsUserTo(role rollout.Role) bool {
+	return role == rollout.RoleUser && l.noUserTwice || role == rollout.RoleTool && l.noUserAfterResult
+}
+
 // idForm is a form of call ids.
 type idForm int
 

@@ -104,6 +104,7 @@ func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*e
 	}
 	if about, err := rundir.Read(dir); err == nil { // the shards can be exported alone
 		o.PolicyKwargs = json.RawMessage(gjson.GetBytes(about.Config, "policy.chat_template_kwargs").Raw)
+		o.JoinsUserTo = about.Policy.JoinsUserTo
 	}
 	if o.steps || o.pairs {
 		return o.chooseTrees(c, r, run)

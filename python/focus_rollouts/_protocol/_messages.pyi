@@ -140,6 +140,7 @@ class PolicyDescription(TypedDict):
     logprob_mode: str
     window: int
     capabilities: NotRequired[dict[str, Any]]
+    joins_user_to: NotRequired[list[str]]
     weights: NotRequired[PolicyWeights]
 
 # policy.Weights, which Go writes.

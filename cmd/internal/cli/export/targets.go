@@ -28,9 +28,9 @@ func (c *Chosen) examples() iter.Seq2[example, error] {
 	case Steps:
 		return c.treeExamples(c.stepsOf)
 	case Pairs:
-		return c.treeExamples(c.pairsOf)
+		return c.joined(c.treeExamples(c.pairsOf))
 	}
-	return c.conversations()
+	return c.joined(c.conversations())
 }
 
 func (c *Chosen) conversations() iter.Seq2[example, error] {
