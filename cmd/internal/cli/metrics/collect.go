@@ -153,7 +153,10 @@ func bound(b tally.Bound, send progress.Send) {
 func steps(t training.Totals, send progress.Send) {
 	send(counter, "steps_total", "Batches that the trainer has taken.", float64(t.Steps))
 	send(gauge, "weight_updates", "Updates of the weights in the whole training. A rollback lowers it.", float64(t.Updates))
-	send(counter, "trainer_wait_seconds_total", "Time that the trainer has waited for its batches.", t.Waited)
+	// Only the trainer knows when a loop with record_step waits. A 0 would say that it never does.
+	if t.Waited > 0 {
+		send(counter, "trainer_wait_seconds_total", "Time that the trainer has waited for its batches. Steps of `record_step` are not measured.", t.Waited)
+	}
 	dropped("stale", t.Dropped.Stale, send)
 	dropped("zero_spread", t.Dropped.ZeroSpread, send)
 	dropped("failed", t.Dropped.Failed, send)

@@ -85,6 +85,14 @@ func TestATrainingHasItsSteps(t *testing.T) {
 	})
 }
 
+func TestAWaitThatWasNotMeasuredIsNotZero(t *testing.T) {
+	p := begun(tally.Tally{})
+	p.Training = func() training.Totals { return training.Totals{Steps: 3} }
+	lines := scrape(t, p)
+	assert.Contains(t, lines, "steps_total 3")
+	assert.NotContains(t, lines, "trainer_wait_seconds_total 0")
+}
+
 func TestLabelsHaveNoTextAndNoSecret(t *testing.T) {
 	p := New("run", secret.Of(secret.With(t.Context(), "SECRET_TOKEN")))
 	p.Began(tally.Tally{})
