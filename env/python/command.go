@@ -44,7 +44,10 @@ var workerSource = sync.OnceValue(func() []byte {
 //
 // Tests start thousands of workers. With FOCUS_TEST_BYTECODE, these share their compiled source in that folder.
 // It is read before any code of the user runs, because the worker watches which files that code opens.
-const boot = `import os, sys
+//
+// Imports free almost nothing, so the garbage collector waits for their end, and then skips what they have made.
+const boot = `import gc, os, sys
+gc.disable()
 if sys.version_info < (3, 12):
     sys.exit("focus needs Python 3.12 or later, and %%s is Python %%d.%%d. Set python.interpreter to a newer one"
         %% ((sys.executable,) + sys.version_info[:2]))
@@ -84,7 +87,10 @@ class Worker:
         file = module.__spec__.origin
         exec(codes.get(file) or compiled(file), vars(module))
 sys.meta_path.insert(0, Worker())
-importlib.import_module("focus_worker.wire").main()
+wire = importlib.import_module("focus_worker.wire")
+gc.freeze()
+gc.enable()
+wire.main()
 `
 
 // lookUp finds the interpreter.
