@@ -27,17 +27,18 @@ unset PYTHONDONTWRITEBYTECODE # or each start of Python compiles torch again
 source "$ci/install.sh"
 source "$ci/serve.sh"
 
-# check NAME COMMAND... counts as passed or failed, and the stage goes on. It prints the time of a slow check.
+# check NAME COMMAND... counts as passed or failed, and the stage goes on. It prints the times of a slow check.
 # Bash ignores `set -e` within COMMAND, so join the steps of a function with &&.
 check() {
-	local check_began=$SECONDS
+	local check_began=$SECONDS check_cpu
+	cpu_seconds check_cpu
 	if "${@:2}"; then
 		record ok "$1"
 	else
 		record_last_output "$1"
 		record FAIL "$1"
 	fi
-	[ $((SECONDS - check_began)) -lt 20 ] || echo "     took $((SECONDS - check_began)) s"
+	[ $((SECONDS - check_began)) -lt 10 ] || { printf '     took ' && times_since "$check_began" "$check_cpu"; }
 }
 
 # record_last_output NAME keeps what a failed check printed last. The closing lines repeat it,
@@ -129,15 +130,27 @@ record() {
 	printf '%s\t%s: %s\n' "$1" "$stage" "${2//$'\n'/ }" >>"$results"
 }
 
-# timed COMMAND... records the wall time of COMMAND, and the CPU time of the processes that were waited for.
+# cpu_seconds VARIABLE gets the CPU time of this shell, and of the processes that it has waited for.
+cpu_seconds() {
+	local clock=$scratch/times-$BASHPID
+	times >"$clock" # two lines such as `0m1.250s 0m0.031s`
+	printf -v "$1" %s "$(tr ',ms' '.  ' <"$clock" | LC_ALL=C awk '{sum += 60 * ($1 + $3) + $2 + $4} END {print int(sum + 0.5)}')"
+}
+
+# times_since SECONDS CPU prints the wall time and the CPU time since these readings. A subshell has a clock of its own.
+times_since() {
+	local now
+	cpu_seconds now
+	echo "$((SECONDS - $1)) s (CPU $((now - $2)) s)"
+}
+
+# timed COMMAND... records the times of COMMAND.
 timed() {
-	local began=$SECONDS clock=$scratch/times-$stage cpu
-	times >"$clock"
+	local began=$SECONDS cpu
+	cpu_seconds cpu
 	"$@"
-	times >>"$clock"
-	# Each call has printed two lines such as `0m1.250s 0m0.031s`.
-	cpu=$(tr ',ms' '.  ' <"$clock" | LC_ALL=C awk '{sum += (NR > 2 ? 1 : -1) * (60 * ($1 + $3) + $2 + $4)} END {print int(sum + 0.5)}')
-	record time "$((SECONDS - began)) s (CPU $cpu s)"
+	times_since "$began" "$cpu" >"$scratch/took-$stage"
+	record time "$(<"$scratch/took-$stage")"
 }
 
 run_stage() {
