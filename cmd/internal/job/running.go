@@ -103,7 +103,9 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	r.writeErr = cmp.Or(reporter.Wait(), r.log.Close())
 	// A run is not complete after a warning that the job makes an error, even if all its groups are written. Otherwise
 	// the same command with --resume would report a success without checking again.
-	if fatal := l.Plan.Warnings.Err(); fatal != nil && (err == nil || errors.Is(err, context.Canceled) || errors.Is(err, fatal)) {
+	// That warning also cancels the rollouts that would have ended well, so the job can seem to have given up.
+	gaveUp := errors.As(err, new(*engine.GaveUpError))
+	if fatal := l.Plan.Warnings.Err(); fatal != nil && (err == nil || gaveUp || errors.Is(err, context.Canceled) || errors.Is(err, fatal)) {
 		err = &RefusedError{fatal}
 	}
 	state := dataset.StateComplete
