@@ -38,7 +38,7 @@ check() {
 		record_last_output "$1"
 		record FAIL "$1"
 	fi
-	[ $((SECONDS - check_began)) -lt 10 ] || { printf '     took ' && times_since "$check_began" "$check_cpu"; }
+	[ $((SECONDS - check_began)) -lt 5 ] || { printf '     took ' && times_since "$check_began" "$check_cpu"; }
 }
 
 # record_last_output NAME keeps what a failed check printed last. The closing lines repeat it,
@@ -102,9 +102,9 @@ go_slow_tests() {
 	[ ${#arguments[@]} = 0 ] || FOCUS_SLOW_TESTS=1 go_suite "${@:2}" "${arguments[@]}"
 }
 
-# python_tests PYTHON ARG... runs unittest. It fails if there is no test, or if one is skipped.
+# python_tests PYTHON ARG... runs unittest, which names its slowest tests. It fails if there is no test, or if one is skipped.
 python_tests() {
-	"$1" -m unittest "${@:2}" 2>&1 | tee "$work/unittest.log" && ! grep -qE '^Ran 0 tests|^OK .*skipped=' "$work/unittest.log"
+	"$1" -m unittest "${@:2}" --durations 10 2>&1 | tee "$work/unittest.log" && ! grep -qE '^Ran 0 tests|^OK .*skipped=' "$work/unittest.log"
 }
 
 # play JOB RUN [FLAG...] runs a job into the folder RUN and verifies it.
