@@ -19,9 +19,7 @@ func (f *forest) newTurn(req *wire.Request, messages []wire.Message, known *node
 		return nil, err
 	}
 	f.link(t, messages)
-	if earlier := f.model.linkPrefill(t); earlier != nil {
-		earlier.used = true
-	}
+	f.model.linkPrefill(t)
 	return t, nil
 }
 

@@ -104,17 +104,21 @@ func (m *Model) checkRoom(t *turn) error {
 	return nil
 }
 
-// countTokens returns the length of the prompt that [Model.render] gives a turn, also if that prompt is too long. The
-// messages of the request would not do: the prompt can have reasoning that the program has not sent back.
-func (m *Model) countTokens(t *turn) (tokens int, err error) {
-	history, covered := t.promptHistory()
-	if estimate, over := m.oversized(t.withPrefill(history[covered:]), t.req.Tools); over {
-		if anchor := t.promptEnd().anchor; anchor != nil {
-			estimate += anchor.ids.Len()
-		}
+// countTokens returns the length of the prompt of a request, rendered as a new conversation.
+func (m *Model) countTokens(req *wire.Request) (tokens int, err error) {
+	t := &turn{lastMessage: &node{}}
+	t.shaping, err = m.shape(req)
+	if err != nil {
+		return 0, err
+	}
+	for _, message := range m.fitSystemMessages(req.Messages) {
+		t.lastMessage = t.lastMessage.newChild(message, message.Message)
+	}
+	history, _ := t.promptHistory()
+	if estimate, over := m.oversized(t.withPrefill(history), req.Tools); over {
 		return estimate, nil
 	}
-	err = m.renderHistory(t, history, covered)
+	err = m.renderHistory(t, history, 0)
 	return t.prompt.Tokens.Len(), err
 }
 

@@ -12,14 +12,16 @@ import (
 // context manager acts first, and the request for the reply later finds that view. A count of the unfolded prompt would
 // let the program compact just before focus does. client ends when the program leaves.
 func (s *scheduler) countTokens(client context.Context, req *wire.Request) (int, error) {
+	if s.model.folder == nil {
+		return s.model.countTokens(req)
+	}
 	t, err := s.turnToCount(req)
 	if err != nil {
 		return 0, err
 	}
-	if !s.foldsBeforeCount(t) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.model.countTokens(t)
+	// Programs also count single texts, such as a file. Those are no conversation, and no manager is asked.
+	if t.base == nil && len(splitAtReplies(t.added)) == 1 {
+		return s.model.countTokens(req)
 	}
 	s.waiting.begin()
 	defer s.waiting.end()
@@ -42,15 +44,6 @@ func (s *scheduler) countTokens(client context.Context, req *wire.Request) (int,
 	return t.prompt.Tokens.Len(), nil
 }
 
-// foldsBeforeCount reports whether a context manager acts before the prompt of a turn is counted.
-func (s *scheduler) foldsBeforeCount(t *turn) bool {
-	if s.model.folder == nil || t.continuesReply() {
-		return false
-	}
-	// Programs also count single texts, such as a file. Those are no conversation, and no manager is asked.
-	return t.base != nil || len(splitAtReplies(t.added)) != 1
-}
-
 // turnToCount returns a turn for a request without adding it to the forest, or marking any reply as used.
 func (s *scheduler) turnToCount(req *wire.Request) (*turn, error) {
 	s.mu.Lock()
@@ -63,15 +56,12 @@ func (s *scheduler) turnToCount(req *wire.Request) (*turn, error) {
 	if anchor := t.lastMessage.anchor; anchor != nil {
 		t.anchor = anchor.source
 	}
-	s.model.linkPrefill(t)
 	// With its own volatile texts, a replay would miss the view of the parent, and pay for other notes.
 	if index, _, mismatch := s.replayer.findInParent(t, messages, 0); mismatch == nil {
 		t.showTextsOf(s.replayer.past.Turns[index], found.end)
 	}
 	t.requestedAt = s.clock
-	if s.model.folder != nil {
-		t.beginView()
-	}
+	t.beginView()
 	return t, nil
 }
 
