@@ -27,25 +27,25 @@ func withoutEditedIDs(messages []rollout.Message, s *rollout.State, version int)
 		open.add(i, messages[i].Whole())
 	}
 	edited := map[int]rollout.Message{}
-	// A fold keeps recent replies, so the walk seldom goes far back.
+	// A fold keeps recent replies, so the walk seldom shouldRemove far back.
 	for t := range s.History() {
 		if len(open) == 0 {
 			break
 		}
 		if t.Reply != nil && t.Reply.Earlier == nil {
-			open.compare(t.Reply, edited)
+			open.confirmBy(t.Reply, edited)
 		}
 	}
 	// Some replies are only in the conversation and not in the log of turns, such as what is left of a reply after a
-	// rewrite inside it. Where the log has the ids, it has decided.
+	// rewrite inside it. A reply whose ids are in the log is compared only with the log.
 	open.remove(func(r placedReply) bool {
-		_, decided := edited[r.position]
-		return decided
+		_, isInLog := edited[r.position]
+		return isInLog
 	})
 	before, _ := s.Conversation(version)
 	for part := range before.Chunks() {
 		for i := range part {
-			open.compare(&part[i], edited)
+			open.confirmBy(&part[i], edited)
 		}
 	}
 	messages = slices.Clone(messages)
@@ -71,9 +71,9 @@ func (u unconfirmed) add(position int, m rollout.Message) {
 	}
 }
 
-// compare confirms the replies that equal an original. One that has only its sampled ids is noted in edited, until
+// confirmBy removes the replies that equal an original. One that has only its sampled ids is noted in edited, until
 // another original confirms it.
-func (u unconfirmed) compare(original *rollout.Message, edited map[int]rollout.Message) {
+func (u unconfirmed) confirmBy(original *rollout.Message, edited map[int]rollout.Message) {
 	u.removeOfLength(len(original.Sampled), func(r placedReply) bool {
 		if !slices.Equal(r.message.Sampled, original.Sampled) {
 			return false
@@ -87,14 +87,14 @@ func (u unconfirmed) compare(original *rollout.Message, edited map[int]rollout.M
 	})
 }
 
-func (u unconfirmed) remove(goes func(placedReply) bool) {
+func (u unconfirmed) remove(shouldRemove func(placedReply) bool) {
 	for n := range u {
-		u.removeOfLength(n, goes)
+		u.removeOfLength(n, shouldRemove)
 	}
 }
 
-func (u unconfirmed) removeOfLength(n int, goes func(placedReply) bool) {
-	if left := slices.DeleteFunc(u[n], goes); len(left) > 0 {
+func (u unconfirmed) removeOfLength(n int, shouldRemove func(placedReply) bool) {
+	if left := slices.DeleteFunc(u[n], shouldRemove); len(left) > 0 {
 		u[n] = left
 	} else {
 		delete(u, n)

@@ -372,7 +372,13 @@ func (s State) Tagged(tag Tag) int {
 	case TagFold:
 		return s.tagged.fold
 	}
-	return 0
+	n := 0
+	for t := range s.Backward() {
+		if t.Tag == tag {
+			n++
+		}
+	}
+	return n
 }
 
 // Folds counts the accepted folds. Several fold turns in a row can belong to one
