@@ -42,18 +42,23 @@ func (u *Update) readChecksumsAfter(ctx context.Context, all []*replica) {
 }
 
 // seemsLoaded reports whether a replica's checksums have changed, or are those of the checkpoint. It also holds if the
-// update has no checksums of the replica, because its peers could then prove nothing by theirs.
+// replica gives no checksums at all, because its peers could then prove nothing by theirs.
 func (r *replica) seemsLoaded(ctx context.Context) bool {
-	if !r.update.usesChecksums() {
+	u := r.update
+	if !u.usesChecksums() {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, Patience(r.update.History.took[checksumStep]))
+	limited, cancel := context.WithTimeout(ctx, Patience(u.usualTime(checksumStep)))
 	defer cancel()
-	r.sumsAfter = r.readChecksums(ctx)
-	digests := r.update.Checkpoint.Digests()
-	return ctx.Err() == nil && !slices.ContainsFunc(copiesOf(r), func(c weightsCopy) bool {
-		_, other := c.after.matches(digests)
-		return other > 0 && (c.before == nil || c.unchanged())
+	r.sumsAfter = r.readChecksums(limited)
+	if r.sumsAfter == nil {
+		return r.sumsBefore == nil && limited.Err() == nil
+	}
+	digests := u.Checkpoint.Digests()
+	return !slices.ContainsFunc(copiesOf(r), func(c weightsCopy) bool {
+		equal, other := c.after.matches(digests)
+		isProven := equal > 0 && other == 0
+		return !isProven && (c.before == nil || c.unchanged())
 	})
 }
 

@@ -45,14 +45,19 @@ func together(ctx context.Context, all []*replica, what string, run func(*replic
 // doing that, so the others always get the time that the size of the checkpoint and the last update suggest.
 func (u *Update) readingWeights(ctx context.Context, all []*replica, step pacedStep) {
 	h := u.History
-	step.usual = h.took[step.what]
-	if u.Checkpoint != nil {
-		step.usual = max(step.usual, time.Duration(u.Checkpoint.Bytes/readRate)*time.Second)
-	}
+	step.usual = u.usualTime(step.what)
 	if h.took == nil {
 		h.took = map[string]time.Duration{}
 	}
 	h.took[step.what] = cmp.Or(step.on(ctx, all), h.took[step.what])
+}
+
+// usualTime returns the time that the last update and the size of the checkpoint suggest for a step that reads it.
+func (u *Update) usualTime(what string) time.Duration {
+	if u.Checkpoint == nil {
+		return u.History.took[what]
+	}
+	return max(u.History.took[what], time.Duration(u.Checkpoint.Bytes/readRate)*time.Second)
 }
 
 // on runs the step on all replicas, and returns the time of the slowest one that has finished, or 0.
@@ -60,11 +65,18 @@ func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duratio
 	began := time.Now()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
+	longest := doubtedPatience
+	if deadline, ok := ctx.Deadline(); ok {
+		longest = min(longest, time.Until(deadline)/2) // the replicas that have finished must still resume
+	}
 	stepping := withoutError(all)
 	ended := make(chan *replica)
 	for _, r := range stepping {
 		go func() {
 			r.err = s.run(r, ctx)
+			if r.err != nil && errors.Is(context.Cause(ctx), errSilent) {
+				r.err = fmt.Errorf("%w to %s within %s, although another replica did", errSilent, s.what, time.Since(began).Round(time.Second))
+			}
 			ended <- r
 		}()
 	}
@@ -73,7 +85,7 @@ func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duratio
 	for waiting := len(stepping); waiting > 0; {
 		select {
 		case <-limit:
-			left := doubtedPatience - time.Since(began)
+			left := longest - time.Since(began)
 			if left > 0 && s.wasDone != nil && !slices.ContainsFunc(finished, func(r *replica) bool { return s.wasDone(r, ctx) }) {
 				// A replica that has only pretended would push out the healthy ones, whose checksums expose it.
 				limit = time.After(left)
@@ -87,8 +99,6 @@ func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duratio
 				slowest = time.Since(began)
 				// One fast replica among many may only have had the files in its page cache, so it counts for less.
 				limit = time.After(time.Until(began.Add(Patience(max(slowest, s.usual)) * time.Duration(max(1, waiting/len(finished))))))
-			} else if errors.Is(context.Cause(ctx), errSilent) {
-				r.err = fmt.Errorf("%w to %s within %s, although another replica did", errSilent, s.what, time.Since(began).Round(time.Second))
 			}
 		}
 	}

@@ -111,17 +111,21 @@ func TestAReplicaThatOnlyItsPeerCanExposeDoesNotPushItOut(t *testing.T) {
 }
 
 func TestAHungLoadIsGivenUpOnAlsoIfNoOtherLoadIsProven(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		servers := []*gpu{{split: 2}, {split: 2}}
-		u := updateOf(t, servers...)
-		var err error
-		u.Servers[1], err = dialect.NewConn(u.Servers[1].Name, hanging{servers[1], "/collective_rpc"})
-		require.NoError(t, err)
-		began := time.Now()
-		require.ErrorAs(t, run(t, u, plain(t, 1)), new(Partial))
-		require.Equal(t, doubtedPatience, time.Since(began))
-		require.Equal(t, "v2", servers[0].label)
-	})
+	for limit, want := range map[time.Duration]time.Duration{0: doubtedPatience, 2 * time.Minute: time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			servers := []*gpu{{split: 2}, {split: 2}}
+			u := updateOf(t, servers...)
+			u.TimeLimit = limit
+			var err error
+			u.Servers[1], err = dialect.NewConn(u.Servers[1].Name, hanging{servers[1], "/collective_rpc"})
+			require.NoError(t, err)
+			began := time.Now()
+			require.ErrorAs(t, run(t, u, plain(t, 1)), new(Partial))
+			require.Equal(t, want, time.Since(began))
+			require.Equal(t, "v2", servers[0].label)
+			require.False(t, servers[0].paused)
+		})
+	}
 }
 
 func TestAReplicaThatSendsNoLogprobsAfterATrainersUpdateHasFailed(t *testing.T) {
