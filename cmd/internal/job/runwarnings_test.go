@@ -12,6 +12,7 @@ import (
 	"focus/env/calculator"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -74,4 +75,10 @@ func TestKeptWarningsSurviveAResumeWithTheirNewerCounts(t *testing.T) {
 	p := parsed(t, "warnings.sandbox-left=ignore")
 	p.Warnings.Warn(notice.ReplyCut, "5 replies are cut")
 	require.Equal(t, []string{"5 replies are cut", "no locks"}, notice.Texts(kept.merge(t.Context(), p)))
+}
+
+func TestAWarningThatStopsTheJobIsItsErrorAlsoIfNoRolloutEndsWell(t *testing.T) {
+	refusing := flaky(func(int64) bool { return true }, policy.KindRefused)
+	_, err := open(t, refusing, job, "run.retries=-1", "run.give_up_after=-1", "warnings.rollout-failed=error").Run(t.Context(), Options{Out: t.TempDir()})
+	require.ErrorAs(t, err, new(*notice.FatalError))
 }
