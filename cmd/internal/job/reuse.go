@@ -215,6 +215,7 @@ func (a absent) Abilities() policy.Abilities {
 	can.Description, can.Window = a.old.run.Policy, a.old.header.Window
 	// These are known without the server, so they can be compared with those of the old run.
 	can.Description.TokenizerHash, can.Description.TemplateHash, can.Description.LogprobMode = local.TokenizerHash, local.TemplateHash, cmp.Or(local.LogprobMode, can.Description.LogprobMode)
+	can.Description.JoinsUserTo = local.JoinsUserTo // a run of an earlier release lacks it
 	if scores, _ := can.Description.Capabilities["score"].(bool); scores {
 		can.Score = func(context.Context, rollout.Tokens, []rollout.TokenID) ([]float32, error) { return nil, a.error() }
 	}

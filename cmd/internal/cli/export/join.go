@@ -9,9 +9,9 @@ import (
 	"focus/rollout"
 )
 
-// joined joins user messages as the prompts of the run have. For example, a fold puts its notes right after the task,
-// and the chat templates of Gemma 3 and Mistral Nemo refuse two user messages in a row.
-func (c *Chosen) joined(examples iter.Seq2[example, error]) iter.Seq2[example, error] {
+// withUsersJoined joins user messages as the prompts of the run have. For example, a fold puts its notes right after
+// the task, and the chat templates of Gemma 3 and Mistral Nemo refuse two user messages in a row.
+func (c *Chosen) withUsersJoined(examples iter.Seq2[example, error]) iter.Seq2[example, error] {
 	if len(c.choice.JoinsUserTo) == 0 {
 		return examples
 	}

@@ -28,9 +28,9 @@ func (c *Chosen) examples() iter.Seq2[example, error] {
 	case Steps:
 		return c.treeExamples(c.stepsOf)
 	case Pairs:
-		return c.joined(c.treeExamples(c.pairsOf))
+		return c.withUsersJoined(c.treeExamples(c.pairsOf))
 	}
-	return c.joined(c.conversations())
+	return c.withUsersJoined(c.conversations())
 }
 
 func (c *Chosen) conversations() iter.Seq2[example, error] {
