@@ -14,7 +14,8 @@ import (
 
 // The chat template gets the exported messages as they are, and must give the ids of the prompt that focus has sent.
 func TestTheTemplateOfTheRunTakesTheExportedMessages(t *testing.T) {
-	task, notes, reply := rollout.User("task"), rollout.User("notes"), rollout.Assistant("a")
+	task, notes := rollout.User("task"), rollout.User("notes")
+	reply := rollout.Assistant("a")
 	call := rollout.ToolCall{ID: "call_0", Name: "read", Arguments: []byte("{}")}
 	messages := []rollout.Message{
 		task, notes, rollout.User("request"),
