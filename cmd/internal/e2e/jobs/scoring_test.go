@@ -200,7 +200,7 @@ func TestScoringErrorsNameTheirLine(t *testing.T) {
 		code                int
 	}{
 		{"credit", "return [0]", `advantages in \S*mine.py:1: it has returned a list of 1 for the 8 rollouts`, cmd.ExitRefused},
-		{"credit", "return [[0] * 9] * 8", `stopped: .*mine.py:1: it has returned a list of 9 for the \d turns of rollouts\[0\]`, cmd.ExitGaveUp},
+		{"credit", "return [[0] * 9] * 8", `focus: .*mine.py:1: it has returned a list of 9 for the \d turns of rollouts\[0\]`, cmd.ExitRefused},
 		{"credit", "x.reverse(); return [0] * 8", `mine.py:1: it has changed a list`, cmd.ExitRefused},
 		{"value", "return [n.reward for n in x]", "value in \\S*mine.py:2: a Node has no `reward`", cmd.ExitRefused},
 		{"value", "while True: pass", `value in \S*mine.py:2: the call took longer than 2 s \(value.limit\)`, cmd.ExitRefused},
