@@ -27,7 +27,7 @@ func withoutEditedIDs(messages []rollout.Message, s *rollout.State, version int)
 		open.add(i, messages[i].Whole())
 	}
 	edited := map[int]rollout.Message{}
-	// A fold keeps recent replies, so the walk seldom shouldRemove far back.
+	// A fold keeps recent replies, so the walk seldom goes far back.
 	for t := range s.History() {
 		if len(open) == 0 {
 			break
