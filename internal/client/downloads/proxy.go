@@ -104,8 +104,19 @@ func (p *Proxy) serve(c *conn) {
 	handler.OnRequest().DoFunc(func(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request, *http.Response) {
 		return from, p.handle(c, from, ctx)
 	})
-	server := &http.Server{Handler: handler, ErrorLog: silent}
+	server := &http.Server{Handler: p.withLocalDuplex(handler), ErrorLog: silent}
 	_ = server.Serve(&single{conn: c}) // it returns at once, and the connection is served until it is closed
+}
+
+// withLocalDuplex keeps the body of a local request open while its response is written. Otherwise the server closes
+// the body under the transport that forwards it, and the transport drops the connection with the response.
+func (p *Proxy) withLocalDuplex(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.isLocal(normalHost(r.URL.Hostname())) {
+			_ = http.NewResponseController(w).EnableFullDuplex() // the writer of net/http never fails here
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // inTunnel marks the requests within a tunnel.
