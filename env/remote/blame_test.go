@@ -1,12 +1,7 @@
 package remote_test
 
 import (
-	"io"
-	"log"
-	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"testing"
 	"time"
 
@@ -15,17 +10,13 @@ import (
 	"focus/env"
 	"focus/env/internal/blametest"
 	"focus/env/remote"
+	"focus/internal/testkit/testproxy"
 )
 
 // conforms runs the suite. Each case reaches the server through a proxy of its own, which it can stop.
 func conforms(t *testing.T, address string, hidden []string, connect func(string, remote.Config) (*remote.Env, error)) {
-	server, err := url.Parse(address)
-	require.NoError(t, err)
 	blametest.Env(t, blametest.Kind[env.Env]{Hidden: hidden, New: func(t *testing.T, limit time.Duration) (env.Env, func()) {
-		proxy := httptest.NewServer(&httputil.ReverseProxy{
-			Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(server) },
-			Transport: &http.Transport{DisableKeepAlives: true}, ErrorLog: log.New(io.Discard, "", 0),
-		})
+		proxy := httptest.NewServer(testproxy.To(t, address))
 		t.Cleanup(proxy.Close)
 		e, err := connect(proxy.URL, remote.Config{Limits: env.Limits{CallTime: limit}})
 		require.NoError(t, err)

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"regexp"
 	"strings"
 	"sync"
@@ -22,6 +20,7 @@ import (
 	"focus/dataset"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/testkit/slowtest"
+	"focus/internal/testkit/testproxy"
 	"focus/policy/scripted"
 )
 
@@ -169,20 +168,19 @@ func TestLongRolloutsAreShortenedForTheJudge(t *testing.T) {
 // A judge that loses its key stops the job, and costs no group its branches.
 func TestGroupsWaitForTheirJudge(t *testing.T) {
 	j := newWalkJudge(t, func(_ gjson.Result, right string) string { return right })
-	behind, err := url.Parse(j.url)
-	require.NoError(t, err)
+	behind := testproxy.To(t, j.url)
 	var locked atomic.Bool
 	door := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if locked.Load() {
 			http.Error(w, "no such key", http.StatusUnauthorized)
 			return
 		}
-		httputil.NewSingleHostReverseProxy(behind).ServeHTTP(w, r)
+		behind.ServeHTTP(w, r)
 	}))
 	t.Cleanup(door.Close)
 	w, dir := newWalker(t, "env: walk, "+judgedSearch(door.URL)), newDir(t)
 	w.seen = func(string) error { locked.Store(true); return nil }
-	_, err = w.run(t.Context(), dir)
+	_, err := w.run(t.Context(), dir)
 	require.ErrorContains(t, err, "search.judge")
 	w.seen = func(string) error { return nil }
 	locked.Store(false)
@@ -208,21 +206,20 @@ func TestABrokenJudgeStopsTheJob(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			j := newWalkJudge(t, func(_ gjson.Result, right string) string { return right })
-			behind, err := url.Parse(j.url)
-			require.NoError(t, err)
+			behind := testproxy.To(t, j.url)
 			var broken atomic.Bool
 			door := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if broken.Load() && r.ContentLength >= c.shorter {
 					http.Error(w, "broken", c.status)
 					return
 				}
-				httputil.NewSingleHostReverseProxy(behind).ServeHTTP(w, r)
+				behind.ServeHTTP(w, r)
 			}))
 			t.Cleanup(door.Close)
 			w := newWalker(t, "env: walk, "+judgedSearch(door.URL))
 			w.seen = func(string) error { broken.Store(true); return nil }
 			dir := newDir(t)
-			_, err = w.run(t.Context(), dir, "run.outage_wait=1ms", "search.when=any_fails")
+			_, err := w.run(t.Context(), dir, "run.outage_wait=1ms", "search.when=any_fails")
 			require.ErrorContains(t, err, "search.judge")
 			w.seen = func(string) error { return nil }
 			broken.Store(false)

@@ -3,8 +3,6 @@ package jobs
 import (
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,21 +14,19 @@ import (
 
 	"focus/cmd"
 	"focus/internal/testkit/slowtest"
+	"focus/internal/testkit/testproxy"
 )
 
 func TestNoRowHasTheScoresOfASwappedTeacher(t *testing.T) {
 	slowtest.Mark(t)
 	first := newFakeTeacher(t, 1)
 	second := newFakeTeacher(t, 2)
+	proxies := map[*fakeTeacher]http.Handler{first: testproxy.To(t, first.url), second: testproxy.To(t, second.url)}
 	var behind atomic.Pointer[fakeTeacher]
 	behind.Store(first)
-	front := httptest.NewServer(&httputil.ReverseProxy{
-		Transport: &http.Transport{DisableKeepAlives: true},
-		Rewrite: func(r *httputil.ProxyRequest) {
-			to, _ := url.Parse(behind.Load().url) // it is that of a test server
-			r.SetURL(to)
-		},
-	})
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		proxies[behind.Load()].ServeHTTP(w, r)
+	}))
 	t.Cleanup(front.Close)
 	first.next(func(answered int) bool {
 		if answered == 2 {
