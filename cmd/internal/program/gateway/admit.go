@@ -9,15 +9,13 @@ import (
 	"focus/internal/fault/blame"
 )
 
-// completeHistory counts the fields of a request that have no effect, adds the history that its
-// previous_response_id names, and takes its prefill out of the messages.
+// completeHistory calls [forest.completeHistory] under the lock, unless the session has ended.
 func (s *scheduler) completeHistory(req *wire.Request) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.life.isOver() {
 		return errSessionOver
 	}
-	s.counts.markIgnored(req.Ignored)
 	return s.forest.completeHistory(req)
 }
 
@@ -179,11 +177,7 @@ func (s *scheduler) setPrompt(t *turn, known *node, messages []wire.Message) err
 	if s.replayer.isReplaying() {
 		return s.replayTurn(t, known, messages)
 	}
-	// A branch keeps the tools of the turn that it continues. The token ids of that turn may describe the tools as the
-	// parent did, for example with another folder.
-	if t.anchor != nil && s.replayer.isBranch() {
-		t.req.Tools = t.anchor.req.Tools
-	}
+	s.keepToolsInBranch(t)
 	var err error
 	switch {
 	case t.isPlain():
@@ -198,6 +192,14 @@ func (s *scheduler) setPrompt(t *turn, known *node, messages []wire.Message) err
 		return s.recordRefusal(t, err)
 	}
 	return nil
+}
+
+// keepToolsInBranch gives a turn of a branch the tools of the turn that it continues. The token ids of that turn may
+// describe the tools as the parent did, for example with another folder.
+func (s *scheduler) keepToolsInBranch(t *turn) {
+	if t.anchor != nil && s.replayer.isBranch() {
+		t.req.Tools = t.anchor.req.Tools
+	}
 }
 
 // replayTurn gives a turn of a branch what the parent got for the same request. A request that the parent has not

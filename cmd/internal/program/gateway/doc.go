@@ -120,6 +120,8 @@
 //     A request continues the view of the newest reply that its history has in its place, so an edit loses the views
 //     below it. Equal requests share one fold. Its notes are trained if a trained reply has read them, or if they have
 //     left the request without a reply.
+//  29. A count of tokens gives the length of the prompt that its request would get, and changes no later prompt. It may
+//     make the fold of that request. Those notes cost tokens, and are not trained unless the request follows.
 //
 // # Use
 //

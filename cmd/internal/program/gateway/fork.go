@@ -101,7 +101,7 @@ func (b *rolloutBuilder) sampledRequests(turns []*turn) []*turn {
 	all := slices.Clone(turns)
 	hasNotes := func(v *view) bool { return len(v.folds) > 0 }
 	for _, t := range b.unanswered {
-		if t.id != "" && slices.ContainsFunc(b.ownViews(t), hasNotes) {
+		if !t.isCount() && slices.ContainsFunc(b.ownViews(t), hasNotes) {
 			all = append(all, t)
 		}
 	}

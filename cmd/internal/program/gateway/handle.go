@@ -148,6 +148,7 @@ func (s *Session) check(req *wire.Request) error {
 	if err := cmp.Or(s.model.checkPlain(req), s.model.checkLogprobs(req)); err != nil {
 		return err
 	}
+	s.counts.markIgnored(req.Ignored)
 	return s.prepare(req)
 }
 

@@ -19,7 +19,9 @@ func (f *forest) newTurn(req *wire.Request, messages []wire.Message, known *node
 		return nil, err
 	}
 	f.link(t, messages)
-	f.model.linkPrefill(t)
+	if earlier := f.model.linkPrefill(t); earlier != nil {
+		earlier.used = true
+	}
 	return t, nil
 }
 

@@ -187,8 +187,12 @@ func (o *otherCalls) callFor(model *otherModel, r *http.Request, request chatapi
 	o.calls = append(o.calls, call)
 	o.byDigest[digest] = append(o.byDigest[digest], call)
 	o.perName[model.name]++
+	shown := hashed
+	if wire.RouteOf(r).Kind == wire.CountTokens {
+		shown = nil // no model reads the text of a count
+	}
 	var err error
-	call.answeredAt, err = o.timeline.placeOtherRequest(&call.OtherRecord, hashed)
+	call.answeredAt, err = o.timeline.placeOtherRequest(&call.OtherRecord, shown)
 	if err != nil {
 		return nil
 	}

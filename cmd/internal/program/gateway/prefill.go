@@ -56,10 +56,11 @@ func (m *Model) prefillOpening(t *turn, history []rollout.Message) (opening, err
 }
 
 // linkPrefill makes an earlier reply the anchor of t if the prefill begins with it. A program does that to get the
-// rest of a reply that was cut, or to put the result of a search behind a stop string.
-func (m *Model) linkPrefill(t *turn) {
+// rest of a reply that was cut, or to put the result of a search behind a stop string. It returns the turn of
+// that reply or nil, and changes only t.
+func (m *Model) linkPrefill(t *turn) *turn {
 	if !t.shaping.hasPrefill() {
-		return
+		return nil
 	}
 	prefill := &t.shaping.prefill
 	var best *turn
@@ -77,9 +78,8 @@ func (m *Model) linkPrefill(t *turn) {
 		}
 	}
 	if best == nil {
-		return
+		return nil
 	}
-	best.used = true
 	t.predecessor = best
 	t.outcome = outcomeChanged
 	sameShape := best.shaping.style == t.shaping.style && best.shaping.instruction == t.shaping.instruction
@@ -88,6 +88,7 @@ func (m *Model) linkPrefill(t *turn) {
 		t.outcome = outcomeExtended
 		prefill.Reasoning = best.replyNode.message.Reasoning
 	}
+	return best
 }
 
 // continuesReply reports whether the prefill of t begins with the reply of its anchor.

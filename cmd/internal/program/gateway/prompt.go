@@ -86,7 +86,7 @@ func (m *Model) render(t *turn) error {
 // there is no turn that a fold could replace.
 func (m *Model) renderUnfolded(t *turn) error {
 	history, covered := t.promptHistory()
-	if t.base == nil && len(splitAtReplies(t.added)) == 1 || t.continuesReply() {
+	if !t.canBeFolded() {
 		if tokens, over := m.oversized(t.withPrefill(history[covered:]), nil); over {
 			return wire.TooLong(tokens, m.abilities.Window)
 		}
@@ -104,8 +104,8 @@ func (m *Model) checkRoom(t *turn) error {
 	return nil
 }
 
-// countTokens returns the length of the prompt of a request, rendered as a new conversation.
-func (m *Model) countTokens(req *wire.Request) (tokens int, err error) {
+// countAsText returns the length of the messages of a request, rendered as a new conversation.
+func (m *Model) countAsText(req *wire.Request) (tokens int, err error) {
 	t := &turn{lastMessage: &node{}}
 	t.shaping, err = m.shape(req)
 	if err != nil {
@@ -216,8 +216,13 @@ func (m *Model) oversized(messages []rollout.Message, tools []rollout.ToolSchema
 		prompt, _ := m.policy.Prepare([]rollout.Message{rollout.User(string(text))}, tools) // the whole prompt reports the error
 		return prompt.Tokens.Len()
 	})
+	return max(estimateTokens(messages), m.abilities.Window+1), over
+}
+
+// estimateTokens returns a length for messages that are not tokenized.
+func estimateTokens(messages []rollout.Message) (tokens int) {
 	for _, message := range messages {
 		tokens += len(message.Content) / bytesPerToken
 	}
-	return max(tokens, m.abilities.Window+1), over
+	return tokens
 }

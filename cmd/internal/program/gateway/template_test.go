@@ -58,7 +58,8 @@ func turnsOf(messages ...string) string {
 // templateRig is a rig whose policy has a chat template in Jinja, and a tokenizer with merges.
 type templateRig struct {
 	*rig
-	chat *render.Chat
+	chat       *render.Chat
+	vocabulary *tokenizer.Tokenizer
 }
 
 // newVocabulary returns a tokenizer of bytes with some added tokens, and with the ids "\n\n", "=f" and "ab".
@@ -99,6 +100,7 @@ func tryTemplate(t *testing.T, tok *tokenizer.Tokenizer, source render.Source, p
 		return nil, err
 	}
 	r := &templateRig{rig: &rig{T: t, gateway: &Gateway{secret: []byte("secret")}, promptBySeed: map[int64]rollout.Tokens{}}}
+	r.vocabulary = tok
 	r.chat, err = render.NewChat(template, tok, render.Fork)
 	require.NoError(t, err)
 	r.policy = scripted.NewWindow(func(ctx context.Context, call scripted.Call) ([]rollout.TokenID, error) {

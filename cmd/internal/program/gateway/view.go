@@ -55,6 +55,12 @@ func (t *turn) isRewritten() bool {
 	return slices.ContainsFunc(t.views, func(v *view) bool { return v.differs })
 }
 
+// canBeFolded reports whether the job has a context manager, and the history of a turn has a reply that a fold could
+// replace. No fold comes in the middle of a reply.
+func (t *turn) canBeFolded() bool {
+	return !t.continuesReply() && (t.base != nil || len(splitAtReplies(t.added)) > 1)
+}
+
 // promptEnd returns the last message of the prompt as the model sees it.
 func (t *turn) promptEnd() *node { return cmp.Or(t.shown, t.lastMessage) }
 

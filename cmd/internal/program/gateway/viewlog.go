@@ -30,7 +30,7 @@ func (v placedView) isTrained() bool {
 	if t.hasReply() {
 		return t.isTrained()
 	}
-	return t.id != "" && t.view().err == nil && t.view().state.Done()
+	return !t.isCount() && t.view().err == nil && t.view().state.Done()
 }
 
 // newRewrites counts the rewrites between the prompt of an earlier turn, which may be nil, and that of t.
@@ -80,7 +80,7 @@ func (b *rolloutBuilder) placeViews(log []*turn) map[*turn][]placedView {
 func (s *scheduler) unansweredTurns() []*turn {
 	turns := slices.DeleteFunc(slices.Clone(s.folded), (*turn).hasReply)
 	slices.SortFunc(turns, func(a, b *turn) int {
-		return cmp.Or(boolToInt(a.id == "")-boolToInt(b.id == ""), cmp.Compare(a.view().key, b.view().key))
+		return cmp.Or(boolToInt(a.isCount())-boolToInt(b.isCount()), cmp.Compare(a.view().key, b.view().key))
 	})
 	return turns
 }
@@ -146,14 +146,19 @@ type foldWriter struct {
 
 // withView appends the turns and the rewrites of a view. next is the turn that follows them in the log, or nil.
 func (w *foldWriter) withView(state rollout.State, v placedView, next *turn) rollout.State {
-	for _, r := range v.rewrites {
+	rewrites, discarded := v.rewrites, foldnotes.Discarded(&v.state)
+	// A view that only a count has asked for is in no conversation. Its notes are stored, as each sampled id is.
+	if v.request.isCount() {
+		rewrites = nil
+		discarded = discarded.Truncate(0)
+	}
+	for _, r := range rewrites {
 		r.At += state.Len()
 		state.Rewrites = state.Rewrites.Append(r)
 	}
 	if v.request.hasLostFolds() {
-		tally.CountRefolds.Add(w.counts, len(v.rewrites))
+		tally.CountRefolds.Add(w.counts, len(rewrites))
 	}
-	discarded := foldnotes.Discarded(&v.state)
 	for _, t := range v.folds {
 		entry := w.entryOf(t, v, next)
 		w.bySeed[entry.Sampling.Seed] = entry
@@ -174,6 +179,12 @@ func (w *foldWriter) withView(state rollout.State, v placedView, next *turn) rol
 // entryOf returns a turn of a fold as the rollout stores it: with the agent, the thread and the round of its request.
 func (w *foldWriter) entryOf(t *rollout.Turn, v placedView, next *turn) *rollout.Turn {
 	entry := *t
+	if v.request.isCount() {
+		entry.Accepted = false
+		entry.Notes = rollout.NotesNotKept
+		entry.Penalty = 0
+		entry.Issue = cmp.Or(t.Issue, "only a count of tokens has asked for it")
+	}
 	entry.ContextVersion = max(0, v.version+t.ContextVersion-(v.state.ContextVersion-len(v.rewrites)))
 	if t.Earlier != nil {
 		entry.Earlier = cmp.Or(w.bySeed[t.Earlier.Sampling.Seed], t.Earlier)
