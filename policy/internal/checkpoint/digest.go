@@ -62,6 +62,28 @@ func (c *Checkpoint) Digests() map[string]Digest {
 	return digests
 }
 
+// Glimpse hashes the first bytes of some tensors, which is quick also for a large model. Checkpoints with the same
+// glimpse probably have the same weights, but that is no proof. It returns "" if there is nothing to read.
+func (c *Checkpoint) Glimpse() string {
+	const tensors, bytes = 256, 4096
+	if c == nil || len(c.tensors) == 0 {
+		return ""
+	}
+	sum := sha256.New()
+	for names := range slices.Chunk(c.names(), 1+len(c.tensors)/tensors) {
+		t := c.tensors[names[0]]
+		f, err := os.Open(t.file)
+		if err != nil {
+			return ""
+		}
+		_, err = io.Copy(sum, io.NewSectionReader(f, t.start, min(bytes, t.size())))
+		if errors.Join(err, f.Close()) != nil {
+			return ""
+		}
+	}
+	return string(sum.Sum(nil))
+}
+
 // decoderOf returns the size in bytes of one value of a safetensors type, and the function that decodes it. The
 // function is nil for a quantised type.
 func decoderOf(dtype string) (int, func([]byte) float32) {

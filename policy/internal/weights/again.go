@@ -20,7 +20,7 @@ func (u Update) Again() Reload {
 	u.History = &History{servers: map[string]observation{}}
 	for _, name := range slices.Sorted(maps.Keys(earlier.servers)) {
 		o := earlier.servers[name]
-		u.History.servers[name] = observation{lostUpdate: o.lostUpdate}
+		u.History.servers[name] = observation{lostUpdate: o.lostUpdate, refused: o.refused}
 		if o.predictions != nil && !o.lostUpdate {
 			u.expected = o.predictions
 		}

@@ -27,39 +27,35 @@ func (u *Update) readChecksumsBefore(ctx context.Context, all []*replica) {
 		return
 	}
 	unknown := slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.sumsBefore != nil || r.maySleep })
-	u.readingWeights(ctx, unknown, pacedStep{what: checksumStep, run: func(r *replica, ctx context.Context) error {
-		r.sumsBefore = r.readChecksums(ctx)
-		return ctx.Err()
-	}})
+	u.readChecksumsInto(ctx, unknown, func(r *replica) *[]checksums { return &r.sumsBefore })
 }
 
 // readChecksumsAfter gets the checksums of the servers' new weights.
 func (u *Update) readChecksumsAfter(ctx context.Context, all []*replica) {
-	u.readingWeights(ctx, all, pacedStep{what: checksumStep, run: func(r *replica, ctx context.Context) error {
-		r.sumsAfter = r.readChecksums(ctx)
-		return ctx.Err()
-	}})
+	u.readChecksumsInto(ctx, all, func(r *replica) *[]checksums { return &r.sumsAfter })
 }
 
-// seemsLoaded reports whether a replica's checksums have changed, or are those of the checkpoint. It also holds if the
-// replica gives no checksums at all, because its peers could then prove nothing by theirs.
-func (r *replica) seemsLoaded(ctx context.Context) bool {
-	u := r.update
-	if !u.usesChecksums() {
-		return true
+// readChecksumsInto stores the checksums of each replica in one of its fields. A replica that gives none answers at
+// once, which says nothing about the time that the others need for theirs.
+func (u *Update) readChecksumsInto(ctx context.Context, all []*replica, field func(*replica) *[]checksums) {
+	hasHashed := func(r *replica) bool { return *field(r) != nil }
+	mayHash := slices.ContainsFunc(withoutError(all), func(r *replica) bool { return !r.last.noChecksums })
+	took := pacedStep{
+		what:  checksumStep,
+		usual: u.usualTime(checksumStep),
+		run: func(r *replica, ctx context.Context) error {
+			*field(r) = r.readChecksums(ctx)
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			r.last.noChecksums = !hasHashed(r)
+			return nil
+		},
+		wasDone: func(r *replica, _ context.Context) bool { return hasHashed(r) || !mayHash },
+	}.on(ctx, all)
+	if slices.ContainsFunc(withoutError(all), hasHashed) {
+		u.History.noteTime(checksumStep, took)
 	}
-	limited, cancel := context.WithTimeout(ctx, Patience(u.usualTime(checksumStep)))
-	defer cancel()
-	r.sumsAfter = r.readChecksums(limited)
-	if r.sumsAfter == nil {
-		return r.sumsBefore == nil && limited.Err() == nil
-	}
-	digests := u.Checkpoint.Digests()
-	return !slices.ContainsFunc(copiesOf(r), func(c weightsCopy) bool {
-		equal, other := c.after.matches(digests)
-		isProven := equal > 0 && other == 0
-		return !isProven && (c.before == nil || c.unchanged())
-	})
 }
 
 // checkArrival stops each replica whose checksums prove that it has not loaded the checkpoint. All replicas are still

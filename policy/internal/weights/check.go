@@ -33,8 +33,23 @@ func (r *replica) predictBefore(ctx context.Context) {
 	})
 }
 
+// predictAfter records the logprobs of the fixed text on each rank after the load.
+func (r *replica) predictAfter(ctx context.Context) error {
+	return r.eachRank(func(k *rank) (err error) {
+		k.after, err = k.predictions(ctx)
+		return err
+	})
+}
+
+// earlier returns the known predictions of a rank's old weights. Those from just before the update are often missing,
+// and other requests in their batch can have changed their rounding.
+func (k *rank) earlier() [][]prediction {
+	last := k.replica.last
+	return slices.DeleteFunc([][]prediction{k.before, last.predictions, last.refused}, func(p []prediction) bool { return p == nil })
+}
+
 func (k *rank) unchanged() bool {
-	return k.before != nil && meanDifference(k.before, k.after) <= maxIdentical
+	return slices.ContainsFunc(k.earlier(), func(old []prediction) bool { return meanDifference(old, k.after) <= maxIdentical })
 }
 
 // check compares the logprobs of each rank of each replica with the reference, which is the local engine with the new
@@ -42,10 +57,7 @@ func (k *rank) unchanged() bool {
 // stops its whole replica, because all its ranks have one label.
 func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
 	together(ctx, all, "the request for logprobs", func(r *replica, ctx context.Context) error {
-		err := r.eachRank(func(k *rank) (err error) {
-			k.after, err = k.predictions(ctx)
-			return err
-		})
+		err := r.predictAfter(ctx)
 		if now, versionErr := r.version(ctx); versionErr == nil && now != r.label.String() {
 			return errRestarted // a restarted server must not serve as the reference for the others
 		}
@@ -56,7 +68,11 @@ func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
 		changed = append(changed, slices.DeleteFunc(slices.Clone(r.ranks), (*rank).unchanged)...)
 	}
 	each(all, func(r *replica) error {
-		return r.withdrawIf(ctx, r.eachRank(func(k *rank) error { return k.check(ctx, reference, changed) }))
+		err := r.eachRank(func(k *rank) error { return k.check(ctx, reference, changed) })
+		if i := slices.IndexFunc(r.ranks, func(k *rank) bool { return k.isOther }); i >= 0 {
+			r.last.refused = r.ranks[i].after
+		}
+		return r.withdrawIf(ctx, err)
 	})
 }
 
@@ -87,14 +103,14 @@ func (k *rank) check(ctx context.Context, reference *tinylm.Engine, changed []*r
 
 func (k *rank) compare(source string, want []prediction) error {
 	d := rounding.Distance(logprobsOf(want), logprobsOf(k.after))
-	isOther := d > rounding.Limit
+	k.isOther = d > rounding.Limit
 	// A rank that answers exactly as before has probably ignored the load. So all its logprobs count, because an
 	// update moves the unlikely ones most. It can still pass, because a training step may change almost nothing.
-	if !isOther && k.unchanged() {
+	if !k.isOther && k.unchanged() {
 		d = meanDifference(want, k.after)
-		isOther = d > maxRoundingIfUnchanged
+		k.isOther = d > maxRoundingIfUnchanged
 	}
-	if isOther {
+	if k.isOther {
 		return fmt.Errorf("it reported success, but its logprobs differ from those of %s by %.2g on average (for a server that quantises, set policy.trust_weights)", source, d)
 	}
 	k.finding += fmt.Sprintf("; difference to %s: %.2g", source, d)

@@ -4,10 +4,10 @@
 //
 //  1. No server is paused before the checkpoint has been examined.
 //  2. All replicas take each step at the same time, so their order does not matter. One that fails a step, or takes far
-//     longer for it than another one, takes no further step.
+//     longer for it than another one that seems to have done the work, takes no further step.
 //  3. A replica gets the new name while it is paused, so no token of the old weights has it.
 //     A process that has restarted since it loaded does not keep that name.
-//  4. A replica whose weights are in doubt stays paused, without the new name.
+//  4. A replica whose weights are in doubt stays paused, without the new name. It is resumed only for a check.
 //  5. Once servers are paused, a cancelled context no longer stops the update.
 //  6. A replica with data-parallel ranks gets each step once. The check asks each rank.
 //  7. A sleeping server gets the memory for its weights before the load, and that for its cache after it.

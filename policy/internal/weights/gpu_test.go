@@ -103,6 +103,7 @@ func (g *gpu) RoundTrip(r *http.Request) (*http.Response, error) {
 	case "/collective_rpc", "/update_weights_from_disk":
 		fatal = g.weightsSleep || !g.paused
 		g.load(w, body.Get("[kwargs.weights_path,model_path].0").Str)
+		g.label = cmp.Or(body.Get("weight_version").Str, g.label)
 	}
 	if fatal {
 		g.misuse = append(g.misuse, r.URL.Path)

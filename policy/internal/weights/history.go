@@ -33,6 +33,8 @@ type History struct {
 	metrics                    atomic.Pointer[map[string]float64]
 	// took has the last duration of each step that reads all the weights, by its name.
 	took map[string]time.Duration
+	// glimpse is the [checkpoint.Checkpoint.Glimpse] of the weights that the servers probably have, or "".
+	glimpse string
 }
 
 // observation is what a server showed after an update. Each field may be nil.
@@ -46,6 +48,10 @@ type observation struct {
 	lostUpdate bool
 	// timeouts counts the updates in a row after which the server did not answer the request for test logprobs in time.
 	timeouts int
+	// noChecksums says that the server gave none when it was last asked.
+	noChecksums bool
+	// refused has the predictions with which the server has failed the check of logprobs, until it passes one.
+	refused []prediction
 }
 
 // Metrics returns the metrics of the last update of the weights.
@@ -56,22 +62,29 @@ func (h *History) Metrics() map[string]float64 {
 	return nil
 }
 
+func (h *History) noteTime(step string, took time.Duration) {
+	if h.took == nil {
+		h.took = map[string]time.Duration{}
+	}
+	h.took[step] = took
+}
+
 func (h *History) wantsChecksums() bool {
 	return h.changes < enoughChanges && h.hashed < maxHashedUpdates
 }
 
 // remember stores each server's checksums and logprobs for the next update. A server that has failed in another way
-// than by its checksums may have any weights, so nothing about its weights is stored.
+// than by its checksums may have any weights, so only the predictions that were refused are stored.
 func (u *Update) remember(all []*replica) {
 	earlier := u.History.servers
 	u.History.servers = map[string]observation{}
 	for name, o := range earlier {
-		if o.lostUpdate { // a server that is left out of this update still has to prove its next one
+		if o.lostUpdate || o.refused != nil { // a server that is left out of this update still has to prove its next one
 			u.History.servers[name] = o
 		}
 	}
 	for _, r := range all {
-		o := observation{timeouts: r.last.timeouts}
+		o := observation{timeouts: r.last.timeouts, noChecksums: r.last.noChecksums}
 		switch {
 		case r.err == nil:
 			o.sums = r.sumsAfter
@@ -82,6 +95,8 @@ func (u *Update) remember(all []*replica) {
 		case r.last.lostUpdate:
 			o = r.last
 			o.sums = r.sumsBefore
+		default:
+			o.refused = r.last.refused
 		}
 		u.History.servers[r.conn.Name] = o
 	}

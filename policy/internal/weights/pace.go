@@ -1,7 +1,6 @@
 package weights
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +17,9 @@ func Patience(took time.Duration) time.Duration { return answerLimit + maxSlowdo
 // readRate is the speed, in bytes a second, from which a checkpoint's size gives the usual time to read it.
 const readRate = 1 << 30
 
-// doubtedPatience is the time that a load gets while no replica can show that it has done one.
-const doubtedPatience = 10 * time.Minute
+// timeToFinish is the part of an update's time that no step spends waiting for late replicas, because the others must
+// still be checked and resumed.
+const timeToFinish = 5 * time.Minute
 
 var errSilent = errors.New("gave no answer")
 
@@ -41,18 +41,8 @@ func together(ctx context.Context, all []*replica, what string, run func(*replic
 	pacedStep{what: what, run: run}.on(ctx, all)
 }
 
-// readingWeights is like [together], for a step that reads all the weights. A broken replica can answer at once without
-// doing that, so the others always get the time that the size of the checkpoint and the last update suggest.
-func (u *Update) readingWeights(ctx context.Context, all []*replica, step pacedStep) {
-	h := u.History
-	step.usual = u.usualTime(step.what)
-	if h.took == nil {
-		h.took = map[string]time.Duration{}
-	}
-	h.took[step.what] = cmp.Or(step.on(ctx, all), h.took[step.what])
-}
-
-// usualTime returns the time that the last update and the size of the checkpoint suggest for a step that reads it.
+// usualTime returns the time that the last update and the size of the checkpoint suggest for a step that reads it. A
+// broken replica can answer at once without doing that, so the others always get this time.
 func (u *Update) usualTime(what string) time.Duration {
 	if u.Checkpoint == nil {
 		return u.History.took[what]
@@ -60,21 +50,26 @@ func (u *Update) usualTime(what string) time.Duration {
 	return max(u.History.took[what], time.Duration(u.Checkpoint.Bytes/readRate)*time.Second)
 }
 
+// longestWait returns how long the replicas that have finished a step can wait for the others.
+func longestWait(ctx context.Context) time.Duration {
+	left := timeLimit
+	if deadline, ok := ctx.Deadline(); ok {
+		left = time.Until(deadline)
+	}
+	return max(left/2, left-timeToFinish)
+}
+
 // on runs the step on all replicas, and returns the time of the slowest one that has finished, or 0.
 func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duration) {
 	began := time.Now()
-	ctx, giveUp := context.WithCancelCause(ctx)
+	paced, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	longest := doubtedPatience
-	if deadline, ok := ctx.Deadline(); ok {
-		longest = min(longest, time.Until(deadline)/2) // the replicas that have finished must still resume
-	}
 	stepping := withoutError(all)
 	ended := make(chan *replica)
 	for _, r := range stepping {
 		go func() {
-			r.err = s.run(r, ctx)
-			if r.err != nil && errors.Is(context.Cause(ctx), errSilent) {
+			r.err = s.run(r, paced)
+			if r.err != nil && errors.Is(context.Cause(paced), errSilent) {
 				r.err = fmt.Errorf("%w to %s within %s, although another replica did", errSilent, s.what, time.Since(began).Round(time.Second))
 			}
 			ended <- r
@@ -82,12 +77,13 @@ func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duratio
 	}
 	var limit <-chan time.Time
 	var finished []*replica
+	var latest time.Time
 	for waiting := len(stepping); waiting > 0; {
 		select {
 		case <-limit:
-			left := longest - time.Since(began)
+			left := time.Until(latest)
 			if left > 0 && s.wasDone != nil && !slices.ContainsFunc(finished, func(r *replica) bool { return s.wasDone(r, ctx) }) {
-				// A replica that has only pretended would push out the healthy ones, whose checksums expose it.
+				// A replica that has only pretended would push out the healthy ones, without which nothing may expose it.
 				limit = time.After(left)
 				continue
 			}
@@ -97,8 +93,10 @@ func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duratio
 			if r.err == nil {
 				finished = append(finished, r)
 				slowest = time.Since(began)
+				latest = time.Now().Add(longestWait(ctx))
 				// One fast replica among many may only have had the files in its page cache, so it counts for less.
-				limit = time.After(time.Until(began.Add(Patience(max(slowest, s.usual)) * time.Duration(max(1, waiting/len(finished))))))
+				patience := Patience(max(slowest, s.usual)) * time.Duration(max(1, waiting/len(finished)))
+				limit = time.After(min(patience-slowest, time.Until(latest)))
 			}
 		}
 	}

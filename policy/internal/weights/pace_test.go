@@ -111,7 +111,7 @@ func TestAReplicaThatOnlyItsPeerCanExposeDoesNotPushItOut(t *testing.T) {
 }
 
 func TestAHungLoadIsGivenUpOnAlsoIfNoOtherLoadIsProven(t *testing.T) {
-	for limit, want := range map[time.Duration]time.Duration{0: doubtedPatience, 2 * time.Minute: time.Minute} {
+	for limit, want := range map[time.Duration]time.Duration{0: timeLimit - timeToFinish, 2 * time.Minute: time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			servers := []*gpu{{split: 2}, {split: 2}}
 			u := updateOf(t, servers...)

@@ -19,6 +19,8 @@ type rank struct {
 	// show, for the report.
 	before, after []prediction
 	finding       string
+	// isOther says that after has failed the check.
+	isOther bool
 }
 
 // findRanks asks how many data-parallel ranks a server has, if the update checks logprobs. A server that does not

@@ -42,6 +42,8 @@ type replica struct {
 	// wasPaused says that the server was paused before the update, and maySleep that it may have given its GPU memory
 	// back.
 	wasPaused, maySleep bool
+	// loadTook is the time in which the server has answered the request for the load.
+	loadTook time.Duration
 	// last has the server's checksums and logprobs after the previous update.
 	last observation
 	// sumsBefore and sumsAfter are the server's checksums before and after the update. They are nil if they are not

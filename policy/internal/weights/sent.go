@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"focus/internal/fault/notice"
+	"focus/policy/internal/checkpoint"
 )
 
 // Begin records the servers' checksums and logprobs at the start of a training, and warns about the servers on which
@@ -15,6 +16,7 @@ import (
 func (u Update) Begin(ctx context.Context) {
 	all := u.observe(ctx)
 	u.remember(all)
+	u.History.glimpse = checkpoint.Served(u.Model).Glimpse()
 	var names []string
 	for _, r := range all {
 		// focus's own servers need no checksums: `focus serve` replaces its whole model or fails, and the sampler in a
@@ -34,6 +36,7 @@ func (u Update) Begin(ctx context.Context) {
 // server. Only the trainer knows whether its weights have changed, so the only error is that the servers no longer
 // agree. If some server has passed, u.OnFailed gets each one that has failed.
 func (u Update) CheckSent(ctx context.Context) error {
+	u.History.glimpse = ""
 	all := u.observe(ctx)
 	sampled := slices.ContainsFunc(withoutError(all), func(r *replica) bool { return r.ranks != nil })
 	for _, r := range all {

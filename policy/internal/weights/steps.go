@@ -218,7 +218,10 @@ func (r *replica) load(ctx context.Context, withHead string) error {
 			return err
 		}
 	}
-	return r.update.Late.send(ctx, r.conn.Name, func(ctx context.Context) error { return r.requestLoad(ctx, withHead) })
+	began := time.Now()
+	err := r.update.Late.send(ctx, r.conn.Name, func(ctx context.Context) error { return r.requestLoad(ctx, withHead) })
+	r.loadTook = time.Since(began)
+	return err
 }
 
 func (r *replica) requestLoad(ctx context.Context, withHead string) error {

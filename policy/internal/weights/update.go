@@ -67,6 +67,8 @@ type Update struct {
 
 	// digests has the hashes of the tensors in Checkpoint. They are computed once a server has given checksums.
 	digests map[string]checkpoint.Digest
+	// glimpse is the [checkpoint.Checkpoint.Glimpse] of Checkpoint.
+	glimpse string
 	// salt, if it is set, is the cache salt of the requests for predictions, so that they use no old entry of the
 	// prefix cache.
 	salt string
@@ -103,6 +105,7 @@ func (u Update) Run(ctx context.Context) error {
 	if reference != nil {
 		defer func() { _ = reference.Close() }() // closing the local engine cannot fail
 	}
+	u.glimpse = u.Checkpoint.Glimpse()
 	withHead := u.Checkpoint.Folder
 	if u.Checkpoint.LacksHead() && slices.ContainsFunc(withoutError(all), (*replica).needsHead) {
 		withHead, err = u.Checkpoint.WithHead()
@@ -140,11 +143,7 @@ func (u *Update) apply(ctx context.Context, all []*replica, withHead string, ref
 	}
 	drain()
 	u.readChecksumsBefore(ctx, all)
-	u.readingWeights(ctx, all, pacedStep{
-		what:    "the load",
-		run:     func(r *replica, ctx context.Context) error { return r.loadAndLabel(ctx, withHead) },
-		wasDone: (*replica).seemsLoaded,
-	})
+	u.load(ctx, all, withHead)
 	u.checkFiles(ctx, all)
 	u.checkArrival(ctx, all)
 	together(ctx, all, "the end of the pause", (*replica).wakeAndResume)
