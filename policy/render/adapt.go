@@ -39,7 +39,7 @@ func (e *NoToolsError) Error() string {
 // takesTools returns a [NoToolsError] if the template cannot show tools.
 func (t *Template) takesTools() error {
 	l := t.limits
-	if t.tooling == ToolsAsText || t.tooling == ToolsInPrompt || l.tools && l.results {
+	if t.hidesTools() || l.tools && l.results {
 		return nil
 	}
 	why := "it leaves out the results of tools"
@@ -51,6 +51,9 @@ func (t *Template) takesTools() error {
 	}
 	return &NoToolsError{why}
 }
+
+// hidesTools reports whether the template gets no tools, because the messages describe them.
+func (t *Template) hidesTools() bool { return t.tooling == ToolsAsText || t.tooling == ToolsInPrompt }
 
 // asText reports whether calls and results are written as text.
 func (t *Template) asText() bool {

@@ -52,12 +52,16 @@ func (t *Template) endingAfter(sent jinja.Output, values []jinja.Value, tools ji
 		r.end = len(r.out.Text)
 	}
 	r.follows = strings.HasPrefix(r.upTo(), sent.Text)
-	at := 0
-	if n := len(sent.Content); n > 0 {
-		at = sent.Content[n-1].End
-	}
-	r.header = sent.Text[at:]
+	r.header = sent.Text[endOfContent(sent):]
 	return r, nil
+}
+
+// endOfContent returns where the last text of a message or a tool ends; 0 if there is none.
+func endOfContent(out jinja.Output) int {
+	if n := len(out.Content); n > 0 {
+		return out.Content[n-1].End
+	}
+	return 0
 }
 
 // literal reports whether the text of the sampled ids is at a position in out, followed

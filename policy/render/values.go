@@ -154,7 +154,7 @@ func callValue(c rollout.ToolCall, src jinja.Source, asText bool) *jinja.Dict {
 
 // tools returns the value of the variable tools.
 func (t *Template) tools(schemas []rollout.ToolSchema) (jinja.Value, error) {
-	if len(schemas) == 0 || t.tooling == ToolsAsText || t.tooling == ToolsInPrompt {
+	if len(schemas) == 0 || t.hidesTools() {
 		return t.limits.noTools, nil
 	}
 	if last := t.lastTools.Load(); last != nil && slices.EqualFunc(last.schemas, schemas, content.SameTool) {

@@ -40,7 +40,7 @@ func (c *Chat) withVariables(values map[string]json.RawMessage) (policy.Variant,
 	}
 	varied := *c
 	varied.renderer = t
-	return policy.Variant{Prepare: varied.Prepare, Continue: varied.Continue, Template: &varied}, nil
+	return policy.Variant{Prepare: varied.Prepare, Continue: varied.Continue, Template: newFitter(&varied, t)}, nil
 }
 
 // withValues returns a copy of the template with other values of some variables. from marks where the texts in these

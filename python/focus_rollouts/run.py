@@ -191,7 +191,7 @@ class Run:
         keep_columns: Also writes the ground truth, as `answer`, and the other columns of each task.
         keep_truncated: Also takes rollouts that a limit ended, or that have a truncated reply.
         keep_crashed: Also takes rollouts whose agent program ended with an error.
-        tokenizer: The model of the run, as a folder or a name. Only `steps` needs it, and only for a run with segments.
+        tokenizer: The model of the run, as a folder or a name, if focus does not find it.
         """
         file = pathlib.Path(out)
         flags: dict[str, object] = {"out": file, "reward": reward, "task": task, "source": source, "per-task": per_task or None}

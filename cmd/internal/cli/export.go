@@ -17,6 +17,7 @@ import (
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/policy"
 )
 
 type exportOptions struct {
@@ -77,7 +78,7 @@ group, an edge is a whole rollout.`,
 	f.StringVar(&o.tools, "tools", "", "a JSON `file` with the list of tools, for a run of format 1 or 2; default: those of the run's environment")
 	f.BoolVar(&o.steps, "steps", false, "write labels for a process reward model: prompt, completions, labels and values")
 	f.BoolVar(&o.pairs, "pairs", false, "write pairs of siblings: prompt, chosen and rejected")
-	f.StringVar(&o.model, "tokenizer", "", "with --steps, for a run with segments: its `model`, as a folder or a name")
+	f.StringVar(&o.model, "tokenizer", "", "the `model` of the run, as a folder or a name, if focus does not find it")
 	return c
 }
 
@@ -99,12 +100,16 @@ func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*e
 	if len(run.Manifest.Shards) == 0 {
 		return nil, withoutShards(run)
 	}
-	if o.model != "" && !o.steps {
-		return nil, errors.New("--tokenizer: only --steps needs it: leave it out")
+	about, err := aboutRun(run)
+	if err != nil {
+		return nil, err
 	}
-	if about, err := rundir.Read(dir); err == nil { // the shards can be exported alone
-		o.PolicyKwargs = json.RawMessage(gjson.GetBytes(about.Config, "policy.chat_template_kwargs").Raw)
-		o.JoinsUserTo = about.Policy.JoinsUserTo
+	o.PolicyKwargs = json.RawMessage(gjson.GetBytes(about.Config, "policy.chat_template_kwargs").Raw)
+	if !o.steps {
+		o.Choice, err = o.withTemplate(c, dir, about)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if o.steps || o.pairs {
 		return o.chooseTrees(c, r, run)
@@ -124,6 +129,15 @@ func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*e
 	}
 	chosen.Tools, err = o.missingTools(c.Context(), r, run)
 	return chosen, err
+}
+
+// aboutRun returns run.json, or what the shards have of it, because they can be exported alone.
+func aboutRun(run *dataset.Run) (rundir.File, error) {
+	if about, err := rundir.Read(run.Dir); err == nil {
+		return about, nil
+	}
+	md, err := run.Metadata()
+	return rundir.File{Config: md.Config, Policy: policy.Description{Model: md.Model, TokenizerHash: md.TokenizerSHA256, TemplateHash: md.TemplateSHA256}}, err
 }
 
 // withoutShards says why a run has nothing to export.

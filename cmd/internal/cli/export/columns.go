@@ -36,6 +36,7 @@ type column struct {
 // survey reads all examples, because each row of a file must have the same columns.
 func (c *Chosen) survey() error {
 	split, hasKwargs := false, false
+	hasOriginal := false
 	types := map[string]valueType{}
 	for e, err := range c.examples() {
 		if err != nil {
@@ -44,6 +45,7 @@ func (c *Chosen) survey() error {
 		// A request for notes quotes replies, so it must not be trained either.
 		split = split || e.Kind == dataset.KindFold || slices.ContainsFunc(e.messages[:e.promptLen], isAssistant)
 		hasKwargs = hasKwargs || e.Info.Task.TemplateKwargs != nil
+		hasOriginal = hasOriginal || e.original != nil
 		c.Rows++
 		c.Notes += oneIf(e.Kind == dataset.KindFold)
 		c.Pictures = c.Pictures || c.choice.Form != Steps && len(e.AllPictures()) > 0
@@ -55,6 +57,9 @@ func (c *Chosen) survey() error {
 	c.columns = c.ownColumns()
 	if hasKwargs && c.choice.Form != Steps {
 		c.columns = append(c.columns, column{name: "chat_template_kwargs", of: typeObject, value: c.kwargsOf})
+	}
+	if hasOriginal {
+		c.columns = append(c.columns, column{name: "original_messages", nullable: true, value: originalMessages})
 	}
 	taken := slices.Clone(reserved)
 	for _, own := range c.columns {
@@ -134,6 +139,7 @@ func (c *Chosen) kwargsOf(e example) any {
 // reserved has the names of the file's own columns, and then those that change what TRL's SFTTrainer trains.
 var reserved = []string{
 	"messages", "prompt", "completion", "tools", "task_id", "rollout_id", "source", "agent", "reward", "kind", "images",
+	"original_messages",
 	"image", "text", "conversations", "chosen", "rejected", "label", "labels", "input_ids", "attention_mask",
 	"completion_mask", "assistant_masks", "seq_lengths", "chat_template_kwargs",
 }

@@ -13,13 +13,14 @@
 //  6. The file has the bytes of its pictures, in the form that TRL reads.
 //  7. The value of a step comes only from rewards, and only from continuations that the search has not picked.
 //  8. Both sides of a pair were sampled after the same prompt, and have only whole replies.
-//  9. A user message is joined to the message before it if the run's chat template has required that.
+//  9. With the run's chat template, the messages have the form in which that template got them for the prompts.
 package export
 
 import (
 	"encoding/json"
 
 	"focus/dataset"
+	"focus/internal/turn/finetune"
 	"focus/rollout"
 )
 
@@ -55,8 +56,10 @@ type Choice struct {
 	Columns bool
 	// PolicyKwargs is policy.chat_template_kwargs of the run. It is written only if some task has its own.
 	PolicyKwargs json.RawMessage
-	// JoinsUserTo has the roles to which the prompts of the run have joined a following user message.
-	JoinsUserTo []rollout.Role
+	// Template is the chat template of the run, or nil if the messages are written as they are stored. Text comes with
+	// it, and decodes ids. Steps use neither.
+	Template finetune.Template
+	Text     func([]rollout.TokenID) string
 }
 
 // Chosen are rollouts of a run. The counts are of those that match the query.

@@ -60,7 +60,11 @@ func (c *Chosen) pairsOf(t tree) (all []example, err error) {
 			return nil, err
 		}
 		for _, rivals := range groups {
-			all = append(all, c.match(rivals)...)
+			pairs, err := c.match(rivals)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, pairs...)
 		}
 	}
 	return all, nil
@@ -154,7 +158,7 @@ func sideIn(sequences []sequence, within func(segment) bool) (side pairSide, ok 
 				continue
 			}
 			if side.replies == nil {
-				side = pairSide{Sample: s.Sample, promptLen: r.position, prompt: r.segments[at].Prefix}
+				side = pairSide{Sample: s.Sample, promptLen: r.position, firstReply: s.firstReply, prompt: r.segments[at].Prefix}
 			} else if between := s.messages[len(side.messages):r.position]; slices.ContainsFunc(between, isAssistant) || slices.ContainsFunc(between, hasPictures) {
 				break
 			}
@@ -191,7 +195,7 @@ func (s pairSide) sampled(within func(segment) bool) string {
 }
 
 // match pairs the best rival with the worst, the second best with the second worst, and so on.
-func (c *Chosen) match(rivals []*rival) (pairs []example) {
+func (c *Chosen) match(rivals []*rival) (pairs []example, err error) {
 	slices.SortStableFunc(rivals, func(a, b *rival) int { return cmp.Compare(b.value(), a.value()) })
 	byReward := func(a, b pairSide) int { return cmp.Compare(*a.Reward, *b.Reward) }
 	for len(rivals) > 1 {
@@ -206,12 +210,20 @@ func (c *Chosen) match(rivals []*rival) (pairs []example) {
 		if byReward(chosen, rejected) <= 0 || chosen.completion() == rejected.completion() {
 			continue
 		}
+		chosen.example, err = c.fitted(chosen.example)
+		if err != nil {
+			return nil, err
+		}
+		rejected.example, err = c.fitted(rejected.example)
+		if err != nil {
+			return nil, err
+		}
 		e := joined(chosen.example, rejected.example)
 		e.pair = preference{len(chosen.messages), rejected.RolloutID, better.value(), worse.value()}
 		pairs = append(pairs, e)
 		rivals = rivals[:len(rivals)-1]
 	}
-	return pairs
+	return pairs, nil
 }
 
 func (s pairSide) completion() string { return plainText(s.messages[s.promptLen:]...) }

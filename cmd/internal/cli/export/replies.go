@@ -77,6 +77,8 @@ type sequence struct {
 	*dataset.Sample
 	messages []rollout.Message
 	replies  []reply
+	// firstReply is the position of the first message that the row has sampled, also if that is no target.
+	firstReply int
 }
 
 // readReplies returns a sequence for each row of a rollout. If a fold has come between the segments of a reply, that
@@ -118,6 +120,9 @@ func sequenceOf(row *dataset.Sample) (sequence, error) {
 	}
 	s := sequence{Sample: row, messages: messages}
 	positions := row.ReplyPositions(messages)
+	if at := slices.IndexFunc(positions, func(p int) bool { return p >= 0 }); at >= 0 {
+		s.firstReply = positions[at]
+	}
 	var segments []segment
 	for i, t := range row.Info.Turns {
 		segments = append(segments, segment{t, row})

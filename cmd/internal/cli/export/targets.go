@@ -3,6 +3,7 @@ package export
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"iter"
 	"slices"
@@ -17,6 +18,10 @@ type example struct {
 	messages []rollout.Message
 	// promptLen is the position of the first target. Each message of the assistant from there on is one.
 	promptLen int
+	// firstReply is that of the [sequence].
+	firstReply int
+	// original has the stored messages, if the chat template needs others.
+	original json.RawMessage
 	// steps and pair are set in the forms of these names.
 	steps labelledSteps
 	pair  preference
@@ -28,9 +33,9 @@ func (c *Chosen) examples() iter.Seq2[example, error] {
 	case Steps:
 		return c.treeExamples(c.stepsOf)
 	case Pairs:
-		return c.withUsersJoined(c.treeExamples(c.pairsOf))
+		return c.treeExamples(c.pairsOf)
 	}
-	return c.withUsersJoined(c.conversations())
+	return c.conversations()
 }
 
 func (c *Chosen) conversations() iter.Seq2[example, error] {
@@ -91,10 +96,16 @@ func (c *Chosen) examplesOf(rows []*dataset.Sample, written map[turnID]bool) (al
 			}
 			written[r.id()] = true
 			if end == 0 || slices.ContainsFunc(s.messages[end:r.position], c.belongsInPrompt) {
-				all = append(all, example{Sample: s.Sample, promptLen: r.position})
+				all = append(all, example{Sample: s.Sample, promptLen: r.position, firstReply: s.firstReply})
 			}
 			end = r.position + 1
 			all[len(all)-1].messages = s.messages[:end]
+		}
+	}
+	for i := range all {
+		all[i], err = c.fitted(all[i])
+		if err != nil {
+			return nil, err
 		}
 	}
 	return all, nil
@@ -126,6 +137,11 @@ func (c *Chosen) sequencesOf(rows []*dataset.Sample) (all []sequence, err error)
 	if err != nil {
 		return nil, err
 	}
+	movesText := false
+	if c.choice.Template != nil {
+		c.addSampledIDs(read)
+		movesText = c.choice.Template.MovesText()
+	}
 	for _, s := range read {
 		c.Rewritten = c.Rewritten || slices.ContainsFunc(s.replies, reply.wasRewritten)
 		s.replies = slices.DeleteFunc(s.replies, reply.wasRewritten)
@@ -133,7 +149,7 @@ func (c *Chosen) sequencesOf(rows []*dataset.Sample) (all []sequence, err error)
 			continue
 		}
 		for i, earlier := range slices.Backward(all) {
-			if s.continues(earlier) {
+			if !movesText && s.continues(earlier) {
 				s.replies = slices.Concat(earlier.replies, s.replies)
 				all = slices.Delete(all, i, i+1)
 			}

@@ -143,7 +143,7 @@ func TestStepsAndPairsOfPlainGroups(t *testing.T) {
 
 	for flags, want := range map[string]string{
 		"--steps --pairs": "cannot be used together", "--pairs --reward 1": "cannot be used together",
-		"--tokenizer x": "only --steps", "--steps --task none": "no rollout has a reward and matches",
+		"--tokenizer ./nowhere": "--tokenizer", "--steps --task none": "no rollout has a reward and matches",
 	} {
 		code, _, errs := focus(t, append([]string{"export", dir}, strings.Fields(flags)...)...)
 		assert.Equal(t, cmd.ExitRefused, code, flags)

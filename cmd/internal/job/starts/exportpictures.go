@@ -34,6 +34,10 @@ func candidateOf(row gjson.Result) (candidate, error) {
 		}
 		messages = append(messages, m)
 	}
+	// The column messages then has the form that a chat template needs, and not what the environment has said.
+	if original := row.Get("original_messages").Str; original != "" {
+		return candidate{messages: []byte(original), attach: r.files.attach}, nil
+	}
 	if len(r.files) == 0 {
 		return candidate{messages: []byte(list.Raw)}, nil
 	}
