@@ -96,15 +96,20 @@ func (t *Turn) Unused() string {
 func (t *Turn) Main() bool { return t.Agent == "" && t.Unused() == "" }
 
 // Beside reports whether two turns belong to different conversations, so that neither continues the other.
-func (t *Turn) Beside(u *Turn) bool {
-	return t.Agent != u.Agent || t.number() != u.number() || t.Unused() != u.Unused()
+func (t *Turn) Beside(u *Turn) bool { return t.conversationKey() != u.conversationKey() }
+
+// conversationKey is equal for exactly the turns of one conversation.
+type conversationKey struct {
+	agent, unused string
+	number        int
 }
 
-func (t *Turn) number() int {
-	if t.Conversation == nil {
-		return 0
+func (t *Turn) conversationKey() conversationKey {
+	key := conversationKey{agent: t.Agent, unused: t.Unused()}
+	if t.Conversation != nil {
+		key.number = t.Conversation.Number
 	}
-	return t.Conversation.Number
+	return key
 }
 
 // Extends reports whether the turn is trained in one sequence with before, the previous turn of its conversation.

@@ -60,15 +60,16 @@ func (r Region) Pieces() iter.Seq[Piece] {
 // the turn before it in its conversation. The turns of several conversations may interleave.
 func Regions(turns iter.Seq[*Turn]) []Region {
 	var out []Region
+	// latest has the position of each conversation's last region. Each fold of a program begins new conversations, so
+	// there can be thousands.
+	latest := map[conversationKey]int{}
 	for t := range turns {
-		i := len(out) - 1
-		for i >= 0 && t.Beside(out[i].Turns[0]) {
-			i--
-		}
-		if i >= 0 && t.Extends(out[i].Turns[len(out[i].Turns)-1]) {
+		key := t.conversationKey()
+		if i, ok := latest[key]; ok && t.Extends(out[i].Turns[len(out[i].Turns)-1]) {
 			out[i].Turns = append(out[i].Turns, t)
 			continue
 		}
+		latest[key] = len(out)
 		out = append(out, Region{Tag: t.Tag, Turns: []*Turn{t}})
 	}
 	return out
