@@ -61,7 +61,8 @@ func withOthers(asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn
 
 // turnsOfFold returns the turns of a fold that join the rollout: the turns that the context manager has returned, and
 // the turns of its other questions, each once. Each sampled reply can have changed the reward, so none is left out.
-func (st *step) turnsOfFold(asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn {
+// m is nil if a tool has asked.
+func (st *step) turnsOfFold(m *compactor, asked *contexts.Asked, returned []*rollout.Turn) []*rollout.Turn {
 	returned = withOthers(asked, returned)
 	if slices.Equal(asked.Turns, returned) {
 		return returned
@@ -77,7 +78,7 @@ func (st *step) turnsOfFold(asked *contexts.Asked, returned []*rollout.Turn) []*
 		case at >= 0:
 			recorded[at] = withMarksOf(recorded[at], t)
 			all = append(all, recorded[at])
-		case !inLog(st.state, isSame):
+		case m.returnsOnlyNewTurns() || !inLog(st.state, isSame):
 			// A turn that is in the log already is skipped. A question in the background can have ended
 			// in time for an earlier fold.
 			own = append(own, t)
@@ -103,6 +104,17 @@ func sameRequest(a, b *rollout.Turn) bool {
 	// A turn that a manager has built by hand has no seed.
 	hasSameSeed := a.Sampling.Seed != 0 && a.Sampling.Seed == b.Sampling.Seed
 	return hasSameSeed && a.Context.Len() == b.Context.Len() && a.Context.HasPrefix(b.Context)
+}
+
+// returnsOnlyNewTurns reports whether no turn of a fold can be in the log already, so that a long log need not be
+// searched. [contexts.Summarize] samples its notes in each call, with seeds that come from the length of the log. A
+// wrapper, a hook or a plan can give older turns. The receiver may be nil.
+func (m *compactor) returnsOnlyNewTurns() bool {
+	if m == nil {
+		return false
+	}
+	_, ok := m.Compactor.(*contexts.Summarize)
+	return ok
 }
 
 func inLog(s *rollout.State, matches func(*rollout.Turn) bool) bool {
@@ -134,7 +146,7 @@ func (st *step) appendAsked(asked *contexts.Asked, t *rollout.Turn) error {
 		return nil
 	}
 	s := st.state
-	turns := folds(s, st.turnsOfFold(asked, asked.Turns), rollout.Span{}, false)
+	turns := folds(s, st.turnsOfFold(nil, asked, asked.Turns), rollout.Span{}, false)
 	if len(turns) == 0 {
 		return nil
 	}

@@ -118,7 +118,7 @@ func (st *step) takeFailure(ctx context.Context, m *compactor, c *contexts.Compa
 	s, asked := st.state, c.Asked
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
 		bad = new(*bad) // the manager may share its error between rollouts
-		bad.Turns = st.turnsOfFold(asked, bad.Turns)
+		bad.Turns = st.turnsOfFold(m, asked, bad.Turns)
 		if st.mayGoOnUnfolded(m, c, bad) {
 			return st.discardNotes(m, bad)
 		}
@@ -129,7 +129,7 @@ func (st *step) takeFailure(ctx context.Context, m *compactor, c *contexts.Compa
 	if errors.Is(err, contexts.ErrDeclined) {
 		st.endChain()
 	}
-	if turns := st.turnsOfFold(asked, nil); len(turns) > 0 && errors.Is(err, contexts.ErrDeclined) {
+	if turns := st.turnsOfFold(m, asked, nil); len(turns) > 0 && errors.Is(err, contexts.ErrDeclined) {
 		free := *m
 		free.cost = noStep
 		st.appendQuestions(&free, turns)
@@ -148,7 +148,7 @@ func (st *step) takeResult(m *compactor, asked *contexts.Asked, res *contexts.Re
 	if !res.Unchanged && len(res.Messages) == 0 && len(s.Seed) > 0 {
 		return fmt.Errorf("compact task %s, branch %q: %w", s.Task.ID, s.Branch, emptyResultError{})
 	}
-	st.completeResult(asked, res)
+	st.completeResult(m, asked, res)
 	for key, value := range res.Data {
 		*s = s.WithContextData(key, value)
 	}

@@ -21,9 +21,9 @@ const unnamedEffect = "rewritten"
 
 // completeResult fills in what a context manager may leave out of its result, and repairs tool results that have lost
 // their calls. It refuses nothing, because a manager with a fault that [CheckResult] names can work with some models.
-func (st *step) completeResult(asked *contexts.Asked, res *contexts.Result) {
+func (st *step) completeResult(m *compactor, asked *contexts.Asked, res *contexts.Result) {
 	s := st.state
-	res.Turns = st.turnsOfFold(asked, res.Turns)
+	res.Turns = st.turnsOfFold(m, asked, res.Turns)
 	if res.State == nil || asked.HasActed {
 		res.State = s.Env
 	}
