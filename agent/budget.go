@@ -44,8 +44,7 @@ func (c *Config) budgetAfter(spent int) budget {
 	}
 }
 
-// budgetOf returns the budget that a rollout has left, without counting its next prompt. It walks the log of turns only
-// if a limit on tokens requires that.
+// budgetOf returns the budget that a rollout has left, without counting its next prompt.
 func (c *Config) budgetOf(s *rollout.State) budget {
 	b := c.budgetAfter(0)
 	if c.MaxRolloutTokens > 0 {

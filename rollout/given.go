@@ -20,7 +20,7 @@ type Solved struct {
 func (s State) AsGiven() State {
 	s.Given = s.log.AppendTo(slices.Clip(s.Given))
 	s.log = List[*Turn]{}
-	s.tagged = tagCounts{}
+	s.totals = logTotals{}
 	return s
 }
 

@@ -68,8 +68,8 @@ type State struct {
 	Hint *Hint `json:"-"`
 
 	log List[*Turn]
-	// tagged counts the turns of the log, because the limit of steps needs that before each request.
-	tagged tagCounts
+	// totals sums the log, because the limits of steps and tokens need that before each request.
+	totals logTotals
 	// past holds the earlier conversations, by context version.
 	past List[List[Message]]
 	// logged is the length of Messages at the last turn or rewrite.
@@ -78,7 +78,7 @@ type State struct {
 	contextData map[string]any
 }
 
-type tagCounts struct{ task, fold int }
+type logTotals struct{ taskTurns, foldTurns, generated int }
 
 // NewState returns a rollout before its first turn.
 func NewState(task Task, seed []Message, env any, ws Workspace) State {
@@ -117,11 +117,12 @@ func (s State) Last() *Turn {
 func (s State) WithTurn(turns ...*Turn) State {
 	s.log = s.log.Append(turns...)
 	for _, t := range turns {
+		s.totals.generated += t.Context.Len() - t.PrefixLen
 		switch t.Tag {
 		case TagTask:
-			s.tagged.task++
+			s.totals.taskTurns++
 		case TagFold:
-			s.tagged.fold++
+			s.totals.foldTurns++
 		}
 	}
 	s.logged = s.Messages.Len()
@@ -337,13 +338,7 @@ func (s State) Return() (float64, bool) {
 func (s State) Steps() int { return len(s.Given) + s.TurnsTaken() + s.Compactions - s.FreeSteps }
 
 // Generated counts the sampled ids, fold turns included.
-func (s State) Generated() int {
-	n := 0
-	for t := range s.Backward() {
-		n += t.Context.Len() - t.PrefixLen
-	}
-	return n
-}
+func (s State) Generated() int { return s.totals.generated }
 
 // TurnsTaken counts the task turns.
 func (s State) TurnsTaken() int { return s.Tagged(TagTask) }
@@ -368,9 +363,9 @@ func (s State) Replies() int {
 func (s State) Tagged(tag Tag) int {
 	switch tag {
 	case TagTask:
-		return s.tagged.task
+		return s.totals.taskTurns
 	case TagFold:
-		return s.tagged.fold
+		return s.totals.foldTurns
 	}
 	n := 0
 	for t := range s.Backward() {
