@@ -46,6 +46,28 @@ class SamplerMemoryTest(unittest.TestCase):
         failures.clear()
         self.assertEqual((largest_batch(PROMPT[:50]), failures), (2, []))
 
+    @mock.patch("focus_rollouts.plugins._sampler.transformers._GROW_AFTER", 2)
+    def test_batches_grow_again_after_a_lack_of_memory(self) -> None:
+        def fill(_: object, given: tuple[torch.Tensor]) -> None:
+            if len(given[0]) > 1 and generation < 4:
+                failures.add(generation)
+                raise torch.OutOfMemoryError
+
+        failures, largest, tokens = set(), [], []
+        model = made()
+        model.get_input_embeddings().register_forward_pre_hook(fill)
+        shapes = shapes_of(model)
+        engine = TransformersEngine(model, tokenizer(), 4)
+        for generation in range(9):
+            shapes.clear()
+            requests = run(engine, [Request([5 + seed], 1, seed) for seed in range(4)])
+            engine.forget()
+            largest.append(max(rows for rows, _ in shapes))
+            tokens.append([request.tokens[0].id for request in requests])
+        self.assertEqual(failures, {0, 3})
+        self.assertEqual(largest[4:], [1, 1, 2, 2, 4])
+        self.assertEqual(tokens, tokens[-1:] * 9)
+
     def test_kept_caches_leave_half_of_the_memory_and_go_before_the_update(self) -> None:
         def held() -> int:
             return sum(one.size for one in gc.get_objects() if type(one) is Past)

@@ -140,7 +140,7 @@ class Engine(Limits, Protocol):
         """Works on the pending requests. The next call continues each request that has not ended."""
 
     def forget(self) -> None:
-        """Drops what the engine has cached with the current weights."""
+        """Ends a generation, and drops what the engine has cached with the current weights."""
 
 
 @runtime_checkable

@@ -26,6 +26,9 @@ if TYPE_CHECKING:
 
 _UNLIMITED_WINDOW = 2**20  # This is the context length of a model without positions, such as Mamba.
 _KEPT_BATCHES = 2  # The engine keeps the cache of at most so many batches of conversations.
+# A lack of memory may pass, so batches may be twice as large after so many generations without one. If it lasts, such
+# a try costs the caches of one batch.
+_GROW_AFTER = 8
 
 
 class TransformersEngine:
@@ -55,8 +58,9 @@ class TransformersEngine:
         self._pasts = Pasts(_KEPT_BATCHES * batch_size, model.device)
         self._cached = CachedLoop(model, self._pasts, self._advance) if can_share(model) else None
         self._generate = GenerateLoop(model, processor, self.window, self._advance)
-        # The most rows times columns of a batch. It is lowered for good when the memory runs out.
+        # The most rows times columns of a batch. It is lowered when the memory runs out.
         self._most_tokens = math.inf
+        self._until_growth = _GROW_AFTER  # in generations
 
     def run(self, queue: Queue) -> None:
         oldest = queue.pending()[: self.batch_size]
@@ -86,6 +90,10 @@ class TransformersEngine:
 
     def forget(self) -> None:
         self._pasts.clear()
+        if self._until_growth == 0:
+            self._most_tokens *= 2
+            self._until_growth = _GROW_AFTER
+        self._until_growth -= 1
 
     def _fitting(self, requests: Sequence[Request]) -> list[Request]:
         """Returns the first of the requests that have not ended, as many as one batch takes."""
@@ -125,7 +133,7 @@ class TransformersEngine:
         except torch.OutOfMemoryError:
             if not self._pasts:
                 raise
-            self.forget()
+            self._pasts.clear()
             return False
         return True
 
@@ -141,7 +149,8 @@ class TransformersEngine:
                     return
         except torch.OutOfMemoryError:
             # The requests keep the tokens that they have sampled. The next call has more memory, or half the batch.
-            self.forget()
+            self._pasts.clear()
+            self._until_growth = _GROW_AFTER
             if has_pasts:
                 return
             if len(batch) == 1:
