@@ -5,8 +5,10 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import itertools
+import math
 import os
-from collections.abc import Iterator, Mapping, Sequence
+import shutil
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -22,6 +24,12 @@ from ._evaluations import Evaluated, EvaluationLog
 from ._jobfile import JobFile
 from ._metrics import HAND_OVER, handing_over
 from ._starts import Starts
+
+# A job gets more tasks than its trainer needs, because some are skipped or dropped. It does not get all that it could
+# have, because a job that skips every row says so only after its last task.
+_TASKS_PER_GROUP = 10
+_LEAST_TASKS = 10_000
+_MOST_TASKS = 50_000_000  # The program refuses a larger job.
 
 
 class _TrainersJob(Job):
@@ -115,6 +123,7 @@ class Player:
         weights: str | None = None,
         state: Mapping[str, Any] | None = None,
         adapter: str | None = None,
+        groups: int = 0,
     ) -> Job:
         """Returns the running job of this name, with these keys and weights.
 
@@ -123,6 +132,7 @@ class Player:
         weights: the folder of the weights to load, or None if the trainer has sent them to its servers.
         state: the saved state from which the job resumes, if it has to start.
         adapter: the name of the LoRA adapter on the servers, if the weights are an adapter.
+        groups: how many groups of the job's own tasks the training needs. It replaces the job's number of epochs.
         """
         if name in self._running and (
             self._running[name].keys != keys or self._running[name].job.trainer != self.trainer
@@ -134,7 +144,7 @@ class Player:
                 self._make_way(other)
         if name not in self._running:
             first_keys = {**keys, "policy.model": adapter} if adapter else keys
-            self._running[name] = _Running(self._start(name, first_keys, version, state), keys)
+            self._running[name] = _Running(self._start(name, first_keys, version, state, groups), keys)
             self._warn_at_start(name)
         running = self._running[name]
         running.borrowed = not weights
@@ -255,7 +265,7 @@ class Player:
         job.close()
 
     def _start(
-        self, name: str, keys: Mapping[str, object], version: int, state: Mapping[str, Any] | None
+        self, name: str, keys: Mapping[str, object], version: int, state: Mapping[str, Any] | None, groups: int
     ) -> _TrainersJob:
         # Each job gets a new folder. Trainers reuse their output folder with other settings, and one run cannot hold
         # two sets of settings.
@@ -268,18 +278,22 @@ class Player:
             keys = {**keys, "run.metrics": ""}  # The training's job has that port.
         # The weights after five steps sample the batch of step 6, and the evaluation at step 5.
         step_offset = 1 if name == "train" else 0
-        job = _TrainersJob(
-            self.trainer,
-            self.variables,
-            step_offset,
-            self.file.keys or self.file.path,
-            out=out,
-            version=version,
-            set=settings + _assignments(keys),
-            state=state,
-            program=self._program,
-            **workers,
-        )
+
+        def start(more: Mapping[str, object], state: Mapping[str, Any] | None) -> _TrainersJob:
+            return _TrainersJob(
+                self.trainer,
+                self.variables,
+                step_offset,
+                self.file.keys or self.file.path,
+                out=out,
+                version=version,
+                set=settings + _assignments({**keys, **more}),
+                state=state,
+                program=self._program,
+                **workers,
+            )
+
+        job = self._with_enough_tasks(start, state, groups) if groups else start({}, state)
         if name == "train":
             self.evaluations.use(out)
         # Only the job knows this, because it has loaded the search.
@@ -288,6 +302,29 @@ class Player:
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
         return job
+
+    def _with_enough_tasks(
+        self,
+        start: Callable[[Mapping[str, object], Mapping[str, Any] | None], _TrainersJob],
+        state: Mapping[str, Any] | None,
+        groups: int,
+    ) -> _TrainersJob:
+        """Starts a job that has tasks for so many groups after the state. Their order does not depend on that."""
+        wanted = (state["position"] if state else 0) + max(_TASKS_PER_GROUP * groups, _LEAST_TASKS)
+        if self.file.mixed:  # With a count, the sources of a mixture begin new epochs as they need them.
+            return start({"tasks.count": min(wanted, _MOST_TASKS)}, state)
+        tasks = self.file.section("tasks")
+        least = 2 if tasks.get("max_rest") else 1  # The job would warn of tasks.max_rest in a single epoch.
+        rows = int(tasks.get("count") or 0)
+        if not rows:  # Only a running job knows the size of its dataset.
+            job = start({"tasks.epochs": least}, None)
+            rows = job.describe()["tasks"] // least
+            if not rows or not state and rows * least >= wanted:
+                return job
+            job._is_done = False  # Its workers stay for the next job.
+            job.close()
+            shutil.rmtree(job.out)
+        return start({"tasks.epochs": max(least, min(math.ceil(wanted / rows), _MOST_TASKS // rows))}, state)
 
     def _has_raw_logprobs(self, name: str) -> bool:
         """Says whether a running job stores the logprobs of temperature 1, although it samples at another one."""

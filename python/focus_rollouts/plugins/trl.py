@@ -24,6 +24,7 @@ with _releases.checked(_releases.TRL):
 
     from ._trl.internals import Internals
 
+from .._protocol._wire import NoTasksLeft
 from .._settings._keys import Keys
 from ..job import Job, Path, Settings
 from ..row import Row
@@ -104,7 +105,7 @@ class FocusTrainer(RowsTrainer):
     model, eval_dataset, processing_class, callbacks, optimizers, quantization_config, peft_config: as for `GRPOTrainer`.
     reward_funcs, reward_processing_classes, tools, environment_factory: as for `GRPOTrainer`. Leave them out if `job` has the reward or the environment.
     args: the `GRPOConfig`.
-    train_dataset: the tasks. None trains on those of the environment or the job, for `max_steps`.
+    train_dataset: the tasks. None trains on those of the environment or the job, for `max_steps`, which overrides `tasks.epochs`.
     rollout_func: is refused, because the job generates the rollouts.
     context, search, credit: these sections of a job, each as a kind, a dict of keys or an object.
     job, set, program: a job file or a dict of its keys, keys that override it, and your own build of focus, as for `Job`.
@@ -401,16 +402,27 @@ class FocusTrainer(RowsTrainer):
             keys["warnings.rows-repeat"] = "ignore"
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()
-        job = self._player.job(
+        generations = math.ceil(self.state.max_steps * args.gradient_accumulation_steps / args.steps_per_generation)
+        running_job = functools.partial(
+            self._player.job,
             mode,
             keys,
             self.state.global_step,
             None if self.use_vllm or self._sampler else self._folder,
             self._after if own else None,
             served_adapter(self),
+            generations * len(tasks) if own else 0,
         )
+        job = running_job()
         if own:
-            self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
+            self._before = job.state_dict()
+            try:
+                batch = job.batch(len(tasks))
+            except NoTasksLeft:  # Nearly all groups were dropped. A new job gets more tasks, as after a resume.
+                self._player.make_way()
+                job = running_job()
+                batch = job.batch(len(tasks))
+            self._after = job.state_dict()
             self._player.rest(job)
             groups, metrics = received(batch)
             # The order in which groups end must not decide which step trains them.

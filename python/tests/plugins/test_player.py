@@ -50,6 +50,14 @@ class PlayerTest(PluginTest):
         self.addCleanup(player.close)
         return player, file.served([server], MODEL, None) | file.training(how)
 
+    def test_a_mixture_keeps_its_shares_for_as_many_groups_as_the_training_needs(self):
+        mix = "mix=[{name: a, tasks: {count: 1, epochs: 2}}, {name: b, tasks: {count: 1}}]"
+        file = JobFile(self.job, ["env=countdown", "reward=[]", mix])
+        player = Player(file, self.dir / "focus")
+        self.addCleanup(player.close)
+        job = player.job("train", file.training(Sampling(2, 1, 1, 1, None)), 0, MODEL, groups=6)
+        self.assertCountEqual([group.views()[0]["source"] for group in job.batch(6)], "aaaabb")
+
     def test_the_window_of_the_local_engine_holds_on_the_trainers_server(self):
         file = JobFile(self.job, ["policy.window=300"])
         self.assertEqual(file.served(["127.0.0.1:1"], MODEL, None, 900)["policy"]["window"], 300)
