@@ -4,6 +4,5 @@ name: mbpp
 tasks:
   path: hf://datasets/google-research-datasets/mbpp/full/train-00000-of-00001.parquet
   shuffle: true
-  epochs: 1000          # STEPS ends the training
   skip_bad_rows: true   # such as a task whose solution needs a package that is not installed
 reward: tests

@@ -28,7 +28,6 @@ from ._starts import Starts
 # A job gets more tasks than its trainer needs, because some are skipped or dropped. It does not get all that it could
 # have, because a job that skips every row says so only after its last task.
 _TASKS_PER_GROUP = 10
-_LEAST_TASKS = 10_000
 _MOST_TASKS = 50_000_000  # The program refuses a larger job.
 
 
@@ -132,7 +131,7 @@ class Player:
         weights: the folder of the weights to load, or None if the trainer has sent them to its servers.
         state: the saved state from which the job resumes, if it has to start.
         adapter: the name of the LoRA adapter on the servers, if the weights are an adapter.
-        groups: how many groups of the job's own tasks the training needs. It replaces the job's number of epochs.
+        groups: how many groups of the job's own tasks the training needs. The job gets more epochs if it needs them.
         """
         if name in self._running and (
             self._running[name].keys != keys or self._running[name].job.trainer != self.trainer
@@ -310,21 +309,22 @@ class Player:
         groups: int,
     ) -> _TrainersJob:
         """Starts a job that has tasks for so many groups after the state. Their order does not depend on that."""
-        wanted = (state["position"] if state else 0) + max(_TASKS_PER_GROUP * groups, _LEAST_TASKS)
+        wanted = (state["position"] if state else 0) + _TASKS_PER_GROUP * groups
         if self.file.mixed:  # With a count, the sources of a mixture begin new epochs as they need them.
             return start({"tasks.count": min(wanted, _MOST_TASKS)}, state)
         tasks = self.file.section("tasks")
-        least = 2 if tasks.get("max_rest") else 1  # The job would warn of tasks.max_rest in a single epoch.
+        # The job would warn of tasks.max_rest in a single epoch.
+        epochs = max(int(tasks.get("epochs") or 1), 2 if tasks.get("max_rest") else 1)
         rows = int(tasks.get("count") or 0)
         if not rows:  # Only a running job knows the size of its dataset.
-            job = start({"tasks.epochs": least}, None)
-            rows = job.describe()["tasks"] // least
-            if not rows or not state and rows * least >= wanted:
+            job = start({"tasks.epochs": epochs}, None)
+            rows = job.describe()["tasks"] // epochs
+            if not rows or (not state and rows * epochs >= groups):
                 return job
             job._is_done = False  # Its workers stay for the next job.
             job.close()
             shutil.rmtree(job.out)
-        return start({"tasks.epochs": max(least, min(math.ceil(wanted / rows), _MOST_TASKS // rows))}, state)
+        return start({"tasks.epochs": max(epochs, min(math.ceil(wanted / rows), _MOST_TASKS // rows))}, state)
 
     def _has_raw_logprobs(self, name: str) -> bool:
         """Says whether a running job stores the logprobs of temperature 1, although it samples at another one."""

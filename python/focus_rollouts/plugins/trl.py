@@ -105,7 +105,7 @@ class FocusTrainer(RowsTrainer):
     model, eval_dataset, processing_class, callbacks, optimizers, quantization_config, peft_config: as for `GRPOTrainer`.
     reward_funcs, reward_processing_classes, tools, environment_factory: as for `GRPOTrainer`. Leave them out if `job` has the reward or the environment.
     args: the `GRPOConfig`.
-    train_dataset: the tasks. None trains on those of the environment or the job, for `max_steps`, which overrides `tasks.epochs`.
+    train_dataset: the tasks. None trains on those of the environment or the job, in as many epochs as `max_steps` needs.
     rollout_func: is refused, because the job generates the rollouts.
     context, search, credit: these sections of a job, each as a kind, a dict of keys or an object.
     job, set, program: a job file or a dict of its keys, keys that override it, and your own build of focus, as for `Job`.
@@ -418,7 +418,7 @@ class FocusTrainer(RowsTrainer):
             self._before = job.state_dict()
             try:
                 batch = job.batch(len(tasks))
-            except NoTasksLeft:  # Nearly all groups were dropped. A new job gets more tasks, as after a resume.
+            except NoTasksLeft:  # Dropped groups have used the tasks up. A new job gets more tasks, as after a resume.
                 self._player.make_way()
                 job = running_job()
                 batch = job.batch(len(tasks))

@@ -287,7 +287,7 @@ class TRLPluginTest(PluginTest):
         self.assertEqual(tasks("train-3", 1), whole)
 
     # The first job has too few tasks for the last step, as if it had dropped many groups.
-    @mock.patch.multiple("focus_rollouts.plugins._player", _TASKS_PER_GROUP=0, _LEAST_TASKS=2)
+    @mock.patch("focus_rollouts.plugins._player._TASKS_PER_GROUP", 0.5)
     def test_the_tasks_of_the_job_come_again_until_max_steps(self):
         self.trainer({"reward": checksums, "tasks": TASKS[:1]}, max_steps=3, save_steps=3).train()
         versions = [{v for row in self.rows(run) for v in row["span_version"] if v} for run in ("train-1", "train-2")]
