@@ -41,6 +41,10 @@ func (r Reload) Record() {
 		// A server that has failed may be the only one whose predictions are known, and the next try needs them.
 		if o.predictions != nil || o.lostUpdate && !r.earlier.servers[name].lostUpdate {
 			r.earlier.servers[name] = o
+		} else if o.refused != nil {
+			kept := r.earlier.servers[name]
+			kept.refused = o.refused
+			r.earlier.servers[name] = kept
 		}
 	}
 }

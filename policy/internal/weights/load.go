@@ -48,7 +48,7 @@ func (r *replica) seemsLoaded(ctx context.Context) bool {
 		defer cancel()
 		r.sumsAfter = r.readChecksums(limited)
 		if r.sumsAfter != nil {
-			return r.checksumsShowLoad()
+			return r.checksumsShowLoad() || u.changesNothing()
 		}
 		if r.sumsBefore != nil || limited.Err() != nil {
 			return false
@@ -57,7 +57,7 @@ func (r *replica) seemsLoaded(ctx context.Context) bool {
 	if r.loadTook < u.usualTime(medianLoad)/maxSpeedup {
 		return false
 	}
-	if u.glimpse != "" && u.glimpse == u.History.glimpse {
+	if u.changesNothing() {
 		return true // a step that changes nothing leaves the logprobs alone, and the replica has its weights in any case
 	}
 	if len(r.ranks) > 0 && len(r.ranks[0].earlier()) > 0 {
@@ -66,6 +66,9 @@ func (r *replica) seemsLoaded(ctx context.Context) bool {
 	_, hasLoadedBefore := u.History.took[loadStep]
 	return hasLoadedBefore || r.loadTook >= shortestFirstLoad
 }
+
+// changesNothing reports whether the checkpoint seems to have the weights that the servers had before.
+func (u *Update) changesNothing() bool { return u.glimpse != "" && u.glimpse == u.History.glimpse }
 
 // checksumsShowLoad reports whether a replica's checksums have changed, or are those of the checkpoint.
 func (r *replica) checksumsShowLoad() bool {

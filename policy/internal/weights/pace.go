@@ -81,10 +81,9 @@ func (s pacedStep) on(ctx context.Context, all []*replica) (slowest time.Duratio
 	for waiting := len(stepping); waiting > 0; {
 		select {
 		case <-limit:
-			left := time.Until(latest)
-			if left > 0 && s.wasDone != nil && !slices.ContainsFunc(finished, func(r *replica) bool { return s.wasDone(r, ctx) }) {
+			if time.Now().Before(latest) && s.wasDone != nil && !slices.ContainsFunc(finished, func(r *replica) bool { return s.wasDone(r, ctx) }) {
 				// A replica that has only pretended would push out the healthy ones, without which nothing may expose it.
-				limit = time.After(left)
+				limit = time.After(time.Until(latest))
 				continue
 			}
 			giveUp(errSilent)

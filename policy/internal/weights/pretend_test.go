@@ -242,3 +242,43 @@ func TestAReplicaThatHasPretendedComesBackOnlyWithTheWeights(t *testing.T) {
 		require.Equal(t, tr.weight, odd.weight)
 	})
 }
+
+func TestAReplicaThatBeginsToPretendAtItsRestartStaysOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := newTraining(t, gpu{noChecksums: true})
+		tr.u.Begin(t.Context())
+		tr.step(0, 1, 2)
+		odd := tr.servers[0]
+		odd.weight = 1
+		odd.label = ""
+		odd.ignores = true
+		u := tr.u
+		u.Servers = u.Servers[:1]
+		for range 3 {
+			reload := u.Again()
+			require.ErrorContains(t, reload.Run(t.Context()), "its logprobs differ")
+			reload.Record()
+		}
+	})
+}
+
+// The checksums of split tensors prove nothing by themselves, and a step without a gradient does not change them.
+func TestAHungLoadBesideUnchangedChecksums(t *testing.T) {
+	hungStep := func(t *testing.T, model string, hashTime time.Duration) time.Duration {
+		tr := newTraining(t, gpu{split: 2})
+		tr.u.Model = model
+		for _, s := range tr.servers {
+			s.hashTime = hashTime
+		}
+		tr.u.Begin(t.Context())
+		tr.servers[0].loadTime = forever
+		tr.weight--
+		return tr.step(1, 2)
+	}
+	t.Run("the files show that nothing has changed", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { require.Equal(t, Patience(0), hungStep(t, plain(t, 1), 0)) })
+	})
+	t.Run("slow checksums leave the time to resume", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { require.Less(t, hungStep(t, "", 110*time.Second), timeLimit) })
+	})
+}
