@@ -176,6 +176,7 @@ class Run:
         keep_columns: bool = False,
         keep_truncated: bool = False,
         keep_crashed: bool = False,
+        keep_messages: bool = False,
         tokenizer: str | None = None,
     ) -> pathlib.Path:
         """Writes conversations as `focus export` does, prints their counts, and returns the file.
@@ -191,11 +192,12 @@ class Run:
         keep_columns: Also writes the ground truth, as `answer`, and the other columns of each task.
         keep_truncated: Also takes rollouts that a limit ended, or that have a truncated reply.
         keep_crashed: Also takes rollouts whose agent program ended with an error.
+        keep_messages: Writes the messages as they are stored, to train a model with another chat template.
         tokenizer: The model of the run, as a folder or a name, if focus does not find it.
         """
         file = pathlib.Path(out)
         flags: dict[str, object] = {"out": file, "reward": reward, "task": task, "source": source, "per-task": per_task or None}
-        flags |= {"steps": steps, "pairs": pairs, "notes": notes, "tokenizer": tokenizer}
+        flags |= {"steps": steps, "pairs": pairs, "notes": notes, "tokenizer": tokenizer, "keep-messages": keep_messages}
         flags |= {"keep-columns": keep_columns, "keep-truncated": keep_truncated, "keep-crashed": keep_crashed}
         sys.stderr.write(self._command("export", flags).stderr)
         return file

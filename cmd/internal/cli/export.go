@@ -25,6 +25,7 @@ type exportOptions struct {
 	export.Choice
 	out, tools, model string
 	steps, pairs      bool
+	keepMessages      bool
 }
 
 func exportCommand(r *job.Registry) *cobra.Command {
@@ -38,6 +39,11 @@ If agents have their own scores, --reward and --per-task choose each agent by it
 
 Each reply is a target once. If a conversation repeats earlier replies, the file also has the columns
 prompt and completion, and only the completion is to be trained.
+
+The messages get the form in which the run's chat template got them, so a trainer of the same model
+sees the prompts of the run. For Mistral, whose template moves the system text, each turn is then an
+example of its own. If no messages give those prompts, the export is refused. --keep-messages writes
+the messages as they are stored, in OpenAI's form. A trainer must then adapt them to its template.
 
 Rollouts that failed or did not end are left out. So are truncated ones, because a trainer would
 teach the model to stop in the middle, and those whose agent program crashed.
@@ -75,6 +81,7 @@ group, an edge is a whole rollout.`,
 	f.BoolVar(&o.Crashed, "keep-crashed", false, "also take rollouts whose agent program ended with an error")
 	f.BoolVar(&o.Notes, "notes", false, "also write the request and the reply of each accepted fold, to train note-taking; with --steps, add the notes to the completions")
 	f.BoolVar(&o.Columns, "keep-columns", false, "also write the ground truth, as answer, and the other columns of each task")
+	f.BoolVar(&o.keepMessages, "keep-messages", false, "write the messages as they are stored, to train a model with another chat template")
 	f.StringVar(&o.tools, "tools", "", "a JSON `file` with the list of tools, for a run of format 1 or 2; default: those of the run's environment")
 	f.BoolVar(&o.steps, "steps", false, "write labels for a process reward model: prompt, completions, labels and values")
 	f.BoolVar(&o.pairs, "pairs", false, "write pairs of siblings: prompt, chosen and rejected")
@@ -105,7 +112,7 @@ func (o exportOptions) choose(c *cobra.Command, r *job.Registry, dir string) (*e
 		return nil, err
 	}
 	o.PolicyKwargs = json.RawMessage(gjson.GetBytes(about.Config, "policy.chat_template_kwargs").Raw)
-	if !o.steps {
+	if !o.steps && !o.keepMessages {
 		o.Choice, err = o.withTemplate(c, dir, about)
 		if err != nil {
 			return nil, err

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,8 +22,13 @@ import (
 // with the built-in ChatML has none.
 func (o exportOptions) withTemplate(c *cobra.Command, dir string, about rundir.File) (export.Choice, error) {
 	chat, err := o.chatOf(c, dir, about)
-	if err != nil || chat == nil {
+	if err != nil {
 		return o.Choice, err
+	}
+	if chat == nil {
+		tools := renderOptionsOf(about).Tools
+		o.Missing = export.MissingTemplate{HidesTools: tools == render.ToolsAsText || tools == render.ToolsInPrompt, JoinsUserTo: about.Policy.JoinsUserTo}
+		return o.Choice, nil
 	}
 	can := chat.Abilities()
 	if can.WithVariables == nil {
@@ -36,8 +40,7 @@ func (o exportOptions) withTemplate(c *cobra.Command, dir string, about rundir.F
 	return o.Choice, err
 }
 
-// chatOf loads the tokenizer and the chat template of a run. If this machine lacks them, it returns nil, or an error if
-// the run shows that the template does not take the stored messages.
+// chatOf loads the tokenizer and the chat template of a run. It returns nil if this machine lacks them.
 func (o exportOptions) chatOf(c *cobra.Command, dir string, about rundir.File) (*render.Chat, error) {
 	if o.model != "" {
 		folder, err := hub.Tokenizer(c.Context(), o.model, c.ErrOrStderr(), nil)
@@ -46,7 +49,7 @@ func (o exportOptions) chatOf(c *cobra.Command, dir string, about rundir.File) (
 		}
 		chat, err := loadChat(os.DirFS(folder), about)
 		if err != nil {
-			return nil, fmt.Errorf("--tokenizer %s: %w", o.model, err)
+			return nil, fmt.Errorf("--tokenizer %s: %w. To train another model, write --keep-messages in its place", o.model, err)
 		}
 		return chat, nil
 	}
@@ -62,12 +65,8 @@ func (o exportOptions) chatOf(c *cobra.Command, dir string, about rundir.File) (
 			return chat, nil
 		}
 	}
-	tools := cmp.Or(renderOptionsOf(about).Tools, render.ToolsByTemplate)
-	if tools == render.ToolsByTemplate && about.Policy.JoinsUserTo == nil {
-		return nil, nil
-	}
-	return nil, errors.New("the run has changed its messages for the chat template, and the export must do the same. " +
-		"That template was not found on this machine: name the model with --tokenizer")
+	c.PrintErrln("The chat template of the run is not on this machine, so the messages are not adapted to it. Name the model with --tokenizer.")
+	return nil, nil
 }
 
 func loadChat(folder fs.FS, about rundir.File) (*render.Chat, error) {

@@ -45,7 +45,7 @@ func (o exportOptions) checkTreeFlags(c *cobra.Command) error {
 	form, idle := "pairs", []string{"reward", "per-task"}
 	if o.steps {
 		form = "steps"
-		idle = append(idle, "pairs", "tools", "keep-truncated", "keep-crashed")
+		idle = append(idle, "pairs", "tools", "keep-truncated", "keep-crashed", "keep-messages")
 	}
 	for _, flag := range idle {
 		if c.Flags().Changed(flag) {

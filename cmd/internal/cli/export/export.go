@@ -60,6 +60,8 @@ type Choice struct {
 	// it, and decodes ids. Steps use neither.
 	Template finetune.Template
 	Text     func([]rollout.TokenID) string
+	// Missing is what the run says about a template that was not found.
+	Missing MissingTemplate
 }
 
 // Chosen are rollouts of a run. The counts are of those that match the query.

@@ -8,14 +8,39 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidwall/gjson"
+
 	"focus/internal/turn/finetune"
 	"focus/rollout"
 )
+
+// MissingTemplate says how a run has changed its messages for a chat template that the export does not have.
+type MissingTemplate struct {
+	// HidesTools says that the prompts described the tools in a message.
+	HidesTools bool
+	// JoinsUserTo has the roles to which the prompts have joined a following user message.
+	JoinsUserTo []rollout.Role
+}
+
+// changes reports whether the prompts are known to have had other messages than an example stores.
+func (t MissingTemplate) changes(messages []rollout.Message, hasTools bool) bool {
+	for i, m := range messages {
+		hasTools = hasTools || len(m.ToolCalls) > 0
+		if i > 0 && m.Role == rollout.RoleUser && slices.Contains(t.JoinsUserTo, messages[i-1].Role) {
+			return true
+		}
+	}
+	return hasTools && t.HidesTools
+}
 
 // fitted returns an example in the form that the prompts of the run had. For example, the chat template of Gemma 3
 // takes neither the results of tools nor two user messages in a row.
 func (c *Chosen) fitted(e example) (example, error) {
 	if c.choice.Template == nil {
+		if c.choice.Missing.changes(e.messages, gjson.Get(c.toolsOf(e), "#").Int() > 0) {
+			return e, fmt.Errorf("the prompts of rollout %s had other messages than it stores, and only the chat template gives them: "+
+				"name the model with --tokenizer, or add --keep-messages to train another model", e.RolloutID)
+		}
 		return e, nil
 	}
 	var tools []struct{ Function rollout.ToolSchema }
@@ -32,7 +57,7 @@ func (c *Chosen) fitted(e example) (example, error) {
 		err = fmt.Errorf("%w, as `history: keep` and a fold in place do", err)
 	}
 	if err != nil {
-		return e, fmt.Errorf("no messages give the prompts of rollout %s, row %d (%s): %w. Train on the token ids of the run", e.RolloutID, e.Row, e.Kind, err)
+		return e, fmt.Errorf("no messages give the prompts of rollout %s, row %d (%s): %w. Train on the token ids of the run, or add --keep-messages to train another model", e.RolloutID, e.Row, e.Kind, err)
 	}
 	e.Sample = new(*e.Sample) // other examples share the row
 	if out.HidesTools {
@@ -90,6 +115,10 @@ func (c *Chosen) addSampledIDs(all []sequence) {
 					start, end = at, at+len(text)
 					s.messages[i].Sampled = ids
 				}
+			}
+			// A template that drops old reasoning has only the end of the sampled text.
+			if known := spellings[plainText(m)]; end < 0 && m.Reasoning != "" && len(known) > 0 {
+				s.messages[i].Sampled = known[0]
 			}
 			rest = rest[:start]
 		}

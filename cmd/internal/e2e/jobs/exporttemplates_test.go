@@ -37,6 +37,12 @@ func nemoFamily() modelFamily {
 	return modelFamily{"llamacpp__mistralai-Mistral-Nemo-Instruct-2407.jinja", tokens, "tools: template", `[TOOL_CALLS][{"name": "%s", "arguments": {"%s": %v}, "id": "abcdefghi"}]`}
 }
 
+// glmFamily has a template that drops the reasoning of earlier replies.
+func glmFamily() modelFamily {
+	const call = "\n<think>Hm.</think>\n" + `<tool_call>{"name":"%s","arguments":{"%s":%v}}</tool_call>`
+	return modelFamily{"llamacpp__GLM-4.6.jinja", "<s> <|user|> <|assistant|> <|system|> <think> </think>", "tools: text", call}
+}
+
 // folder writes the model with a tokenizer of bytes, which loads at once.
 func (f modelFamily) folder(t *testing.T) string {
 	var file map[string]any
@@ -61,6 +67,10 @@ func (f modelFamily) folder(t *testing.T) string {
 // play runs a job in which the model calculates three times and submits. It returns the run, and each prompt that the
 // server has got, with its reply.
 func (f modelFamily) play(t *testing.T, model, keys string) (dir string, seen [][]rollout.TokenID) {
+	return f.playIn(t, "calculator", model, keys)
+}
+
+func (f modelFamily) playIn(t *testing.T, env, model, keys string) (dir string, seen [][]rollout.TokenID) {
 	chat, err := render.Load(model, render.Options{})
 	require.NoError(t, err)
 	var mu sync.Mutex
@@ -85,7 +95,7 @@ func (f modelFamily) play(t *testing.T, model, keys string) (dir string, seen []
 	srv, err := fake.Start(fake.Config{EOS: chat.StopIDs()[0], Vocab: len(chat.Abilities().Vocabulary()), Encode: chat.Encode, Script: script})
 	require.NoError(t, err)
 	dir = newDir(t)
-	ran(t, jobFile(t, fmt.Sprintf(`{seed: 1, env: calculator, search: {size: 6}, policy: {kind: server, url: %q, tokenizer: %q, %s}, %s}`, srv.URL, model, f.keys, keys)), "--out", dir)
+	ran(t, jobFile(t, fmt.Sprintf(`{seed: 1, env: %s, search: {size: 6}, policy: {kind: server, url: %q, tokenizer: %q, %s}, %s}`, env, srv.URL, model, f.keys, keys)), "--out", dir)
 	require.NoError(t, srv.Close())
 	return dir, seen
 }
@@ -165,6 +175,18 @@ func TestTheChatTemplateMakesTheIDsOfTheServerFromAnExport(t *testing.T) {
 	}
 }
 
+func TestAnEarlierCallKeepsItsSpellingWithoutItsReasoning(t *testing.T) {
+	slowtest.Mark(t)
+	glm := glmFamily()
+	dir, _ := glm.play(t, glm.folder(t), calculatorTask(t, withSystem, "")+", warnings: {template-fails: ignore}")
+	lines, _ := exported(t, dir)
+	replies := lines[len(lines)-1].Get(`messages.#(role=="assistant")#.content`).Array()
+	require.Greater(t, len(replies), 1)
+	for _, reply := range replies {
+		assert.Contains(t, reply.Str, `<tool_call>{"name":"`)
+	}
+}
+
 func TestAnExportWithoutTheChatTemplateIsRefused(t *testing.T) {
 	slowtest.Mark(t)
 	model, moved := gemmaFamily().folder(t), filepath.Join(t.TempDir(), "moved")
@@ -177,6 +199,20 @@ func TestAnExportWithoutTheChatTemplateIsRefused(t *testing.T) {
 		assert.Contains(t, errs, why)
 	}
 	assert.Equal(t, want, allPrinted(t, "export", dir, "--tokenizer", moved))
+	stored, _ := exported(t, dir, "--keep-messages")
+	assert.Contains(t, stored[0].Get("messages.#.role").Raw, `"tool"`)
+}
+
+func TestAnExportNeedsNoChatTemplateThatHasChangedNothing(t *testing.T) {
+	slowtest.Mark(t)
+	model := gemmaFamily().folder(t)
+	dir, _ := gemmaFamily().playIn(t, "countdown", model, "tasks: {count: 1}, agent: {max_steps: 1}")
+	want, _ := exported(t, dir, "--keep-truncated")
+	require.NotEmpty(t, want)
+	require.NoError(t, os.RemoveAll(model))
+	got, errs := exported(t, dir, "--keep-truncated")
+	assert.Equal(t, want, got)
+	assert.Contains(t, errs, "not on this machine")
 }
 
 func TestAnExportThatNoMessagesCanGiveIsRefused(t *testing.T) {
@@ -187,6 +223,8 @@ func TestAnExportThatNoMessagesCanGiveIsRefused(t *testing.T) {
 	code, _, errs := focus(t, "export", kept)
 	assert.Equal(t, cmd.ExitRefused, code)
 	assert.Contains(t, errs, "the run has left them where they were")
+	stored, _ := exported(t, kept, "--keep-messages")
+	assert.Len(t, stored, 6)
 }
 
 func TestAnExportGivesTheStartsOfItsRun(t *testing.T) {
