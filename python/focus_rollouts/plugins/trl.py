@@ -409,18 +409,17 @@ class FocusTrainer(RowsTrainer):
             keys,
             self.state.global_step,
             None if self.use_vllm or self._sampler else self._folder,
-            self._after if own else None,
-            served_adapter(self),
-            generations * len(tasks) if own else 0,
+            adapter=served_adapter(self),
+            groups=generations * len(tasks) if own else 0,
         )
-        job = running_job()
+        job = running_job(state=self._after if own else None)
         if own:
             self._before = job.state_dict()
             try:
                 batch = job.batch(len(tasks))
             except NoTasksLeft:  # Dropped groups have used the tasks up. A new job gets more tasks, as after a resume.
                 self._player.make_way()
-                job = running_job()
+                job = running_job(state=self._before)
                 batch = job.batch(len(tasks))
             self._after = job.state_dict()
             self._player.rest(job)
