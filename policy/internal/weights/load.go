@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// The history has the time of the slowest load as loadStep. One odd replica does not change medianLoad.
+// The history has the slowest load of the last update as loadStep. medianLoad is the least median of any update, so
+// neither one odd replica nor one slow update changes it.
 const (
 	loadStep   = "the load"
 	medianLoad = "the median load"
@@ -30,7 +31,10 @@ func (u *Update) load(ctx context.Context, all []*replica, withHead string) {
 	}.on(ctx, all)
 	if loaded := withoutError(all); len(loaded) > 0 {
 		slices.SortFunc(loaded, func(a, b *replica) int { return cmp.Compare(a.loadTook, b.loadTook) })
-		u.History.noteTime(medianLoad, loaded[len(loaded)/2].loadTook)
+		median := loaded[len(loaded)/2].loadTook
+		if least, ok := u.History.took[medianLoad]; !ok || median < least {
+			u.History.noteTime(medianLoad, median)
+		}
 		u.History.noteTime(loadStep, took)
 		u.History.glimpse = u.glimpse
 	}

@@ -282,3 +282,16 @@ func TestAHungLoadBesideUnchangedChecksums(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { require.Less(t, hungStep(t, "", 110*time.Second), timeLimit) })
 	})
 }
+
+// A suspended machine, or a busy file system, makes one load slow on all replicas.
+func TestOneUpdateThatIsSlowEverywhereDoesNotPutTheNextInDoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := newTraining(t, gpu{noChecksums: true})
+		tr.step(0, 1, 2)
+		tr.loadsTake(10 * time.Second)
+		tr.step(0, 1, 2)
+		tr.loadsTake(0)
+		tr.servers[0].loadTime = forever
+		require.Equal(t, Patience(10*time.Second), tr.step(1, 2))
+	})
+}
