@@ -148,8 +148,8 @@ func (l *ledger) endedReload() *reloadRun {
 // reload has ended, and the caller holds the lock.
 func (wl *weightLoader) finishReload(ctx context.Context, run *reloadRun) error {
 	run.reload.Record()
-	wl.fleet.change(func(l *ledger) { l.forget(run) })
 	if run.labels == nil {
+		wl.fleet.change(func(l *ledger) { l.forget(run) })
 		return run.err
 	}
 	// An answer from before the reload would otherwise replace the new label, until the next health check.
@@ -158,7 +158,11 @@ func (wl *weightLoader) finishReload(ctx context.Context, run *reloadRun) error 
 			r.query.drain(ctx)
 		}
 	}
-	wl.fleet.change(func(l *ledger) { l.adoptReloaded(run.labels) })
+	// A health check between these two steps would take the new label for that of another job.
+	wl.fleet.change(func(l *ledger) {
+		l.forget(run)
+		l.adoptReloaded(run.labels)
+	})
 	if wl.fleet.pool.Len() == 0 {
 		wl.monitor.rejoin(ctx)
 	}
