@@ -63,10 +63,10 @@ linters:
           |cmd/internal/e2e/jobs/(tail_test|train_test|value_test|view_test|worlds_test)\
           |cmd/internal/e2e/killloop/(large|loop|main)\
           |cmd/internal/e2e/openenv/(job_test)\
-          |cmd/internal/engine/(credit|credit_test|estimate|judge|logged_test|order)\
-          |cmd/internal/engine/shaping/(shaping)\
-          |cmd/internal/engine/tally/(tally|unread|unread_test)\
-          |cmd/internal/engine/unread/(unread|unread_test)\
+          |agent/batch/(credit|credit_test|estimate|judge|logged_test|order)\
+          |internal/batch/shaping/(shaping)\
+          |internal/batch/tally/(tally|unread|unread_test)\
+          |internal/batch/unread/(unread|unread_test)\
           |cmd/internal/job/(branch|branch_test|config|credit_test|damage_test|digest_test|doc|elsewhere|env_test)\
           |cmd/internal/job/(failure_test|job_test|judge_test|order_test|proposal_test|registry|replace_test)\
           |cmd/internal/job/(resume_test|reuse|stop_test|teach_test|unread_test|workspace_test)\

@@ -31,7 +31,7 @@ var layers = [][]string{
 	{"context", "internal/fake"},
 	{"agent"},
 	{"bench"},
-	{"cmd/internal/engine"},
+	{"agent/batch"},
 	{"cmd/internal/program"},
 	{"cmd/internal/job/order", "cmd/internal/job/rundir", "cmd/internal/job/starts", "cmd/internal/job/trial"},
 	{"cmd/internal/job/method"},
@@ -116,7 +116,7 @@ func packages(t *testing.T) map[string]goPackage {
 		require.NoError(t, list.Decode(&p))
 		all[strings.TrimPrefix(p.ImportPath, "focus/")] = p
 	}
-	require.Contains(t, all, "cmd/internal/engine")
+	require.Contains(t, all, "agent/batch")
 	return all
 }
 
@@ -130,7 +130,7 @@ func TestImportsPointDown(t *testing.T) {
 				assert.True(t, other == folder || below < layer, "%s imports %s", pkg, used)
 			} else if strings.HasPrefix(name, "github.com/nats-io/") {
 				assert.Equal(t, "cmd/internal/cluster/queue", pkg, "only the queue knows NATS")
-			} else if pkg == "cmd/internal/engine" {
+			} else if pkg == "agent/batch" {
 				assert.NotContains(t, []string{"os", "io/fs", "path/filepath", "flag"}, name, "the engine knows no file or flag")
 			}
 		}
@@ -141,7 +141,7 @@ func TestImportsPointDown(t *testing.T) {
 func TestTheFolderOfARunKnowsNoEngine(t *testing.T) {
 	rundir, ok := packages(t)["cmd/internal/job/rundir"]
 	require.True(t, ok)
-	assert.NotContains(t, rundir.Imports, "focus/cmd/internal/engine")
+	assert.NotContains(t, rundir.Imports, "focus/agent/batch")
 }
 
 // Such a test would compile and link the whole program after each edit of its package.

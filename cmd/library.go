@@ -9,8 +9,8 @@ import (
 	"os"
 
 	"focus/agent"
+	"focus/agent/batch"
 	"focus/cmd/internal/cli"
-	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/env/reward"
@@ -87,7 +87,7 @@ func (j Job) run(ctx context.Context, dir string, log io.Writer) (dataset.Report
 	switch {
 	case errors.Is(err, dataset.ErrHoldsRun):
 		err = cli.WithAdvice(err, advice)
-	case errors.As(err, new(*engine.BrokenError)):
+	case errors.As(err, new(*batch.BrokenError)):
 		err = cli.AdviseJobInGo(err, plan.Out(dir))
 	case sum.Stopped:
 		cause := cmp.Or(err, ctx.Err(), errors.New("some groups were not written"))

@@ -13,11 +13,11 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/shaping"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
 	"focus/env"
 	"focus/env/reward"
+	"focus/internal/batch/shaping"
 	"focus/internal/config"
 	"focus/internal/config/unmade"
 	"focus/search"

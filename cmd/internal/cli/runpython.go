@@ -16,10 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 )
@@ -74,7 +74,7 @@ func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string)
 			events.log.log(slog.LevelError, events.secrets.Scrub(p.withOut(err.Error(), dir)))
 		}
 		key := "error"
-		if engine.IsBroken(err) {
+		if batch.IsBroken(err) {
 			key = "no_score"
 		}
 		events.say(key, p.withOut(err.Error(), dir))

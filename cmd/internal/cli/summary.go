@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/text/figures"

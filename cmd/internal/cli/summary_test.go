@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/client/downloads"
 	"focus/policy"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/training"
 	"focus/dataset"
@@ -198,7 +198,7 @@ func TestTheJobGivesUpWithItsLastWorker(t *testing.T) {
 		return nil, blame.Mark(blame.Job, errors.New("a package is missing"))
 	})
 	got, err := run.wait()
-	assert.ErrorAs(t, err, new(*engine.GaveUpError))
+	assert.ErrorAs(t, err, new(*batch.GaveUpError))
 	assert.ErrorContains(t, err, "a package is missing")
 	assert.Equal(t, blame.ResumeAfterFix, blame.ResumeAfter(err))
 	assert.Zero(t, got.Groups)

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"time"
 
+	"focus/agent/batch"
 	"focus/cmd/internal/cluster/queue"
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
@@ -71,7 +71,7 @@ const (
 // status is what a worker reports, about once a second.
 type status struct {
 	Member, Host, State, Reason string
-	// Verdict says who is to blame for Reason, and Mixed is copied from its [engine.GaveUpError].
+	// Verdict says who is to blame for Reason, and Mixed is copied from its [batch.GaveUpError].
 	Verdict blame.Verdict
 	Mixed   bool
 	// Unchecked says that the reason is a [job.UncheckedError].
@@ -79,7 +79,7 @@ type status struct {
 	// NoPictures says that it is [policy.ErrNoPictures].
 	NoPictures bool
 	// Broken is set if the worker has left because the user's code gave no score.
-	Broken *engine.BrokenError
+	Broken *batch.BrokenError
 	// Epoch is the epoch of the last orders that the worker has carried out.
 	Epoch    int
 	Progress rundir.Progress
@@ -155,7 +155,7 @@ type work struct {
 	Broken  bool
 	Replies replies.Entries
 	// Memory is what earlier groups have left for the task's group.
-	Memory engine.Memory
+	Memory batch.Memory
 	// Opening is for a worker that has not opened the task's source yet.
 	Opening job.Opening
 	// Readable is [job.Live.Readable] of the owner.
@@ -173,9 +173,9 @@ type result struct {
 	Unplayed string
 	Count    tally.Tally
 	Replies  replies.Entries
-	Results  engine.Results
-	Values   []engine.RewardValues
-	Applied  []engine.Applied
+	Results  batch.Results
+	Values   []batch.RewardValues
+	Applied  []batch.Applied
 	Failure  *failure
 	// Warnings has the warning of the worker that stops the job, if there is one.
 	Warnings []notice.Warning

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
+	"focus/internal/batch/tally"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/rollout"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/fault/blame"
@@ -87,7 +87,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 	}
 	p.takeWarnings(r.Warnings)
 	p.Log.Import(task.Key(), r.Replies)
-	g := engine.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Count: r.Count, Results: r.Results, FirstValues: r.Values, Failure: r.Failure.restored()}
+	g := batch.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Count: r.Count, Results: r.Results, FirstValues: r.Values, Failure: r.Failure.restored()}
 	g.Applied = r.Applied
 	writeNow := false
 	p.change(func() { writeNow = p.recordResult(m, g) })
@@ -101,7 +101,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 }
 
 // writeFrom counts and writes the group of a worker. The caller holds p.writing.
-func (p *ownerRun) writeFrom(w *rundir.Worker, g engine.Group) error {
+func (p *ownerRun) writeFrom(w *rundir.Worker, g batch.Group) error {
 	p.Count.Add(&g.Count)
 	if err := p.write(g); err != nil {
 		return p.refuse(w, g.Task, err)
@@ -134,7 +134,7 @@ func (p *ownerRun) checkRows(rows dataset.Rows, t rollout.Task) error {
 }
 
 // write gives a group to the sink. The caller holds p.writing.
-func (p *ownerRun) write(g engine.Group) error {
+func (p *ownerRun) write(g batch.Group) error {
 	key := g.Task.Key()
 	p.Log.Forget(key) // so that Finish counts no replies as unused: the worker has counted them
 	p.Log.Finish(key)
@@ -173,7 +173,7 @@ func (p *ownerRun) writeFailed(key rollout.TaskID) {
 	}
 	rows, err := dataset.Build(tree)
 	if err == nil {
-		err = p.write(engine.Group{Task: e.Task, Rows: rows, Count: p.Count.End(count)})
+		err = p.write(batch.Group{Task: e.Task, Rows: rows, Count: p.Count.End(count)})
 	}
 	p.fail(err)
 }
@@ -216,7 +216,7 @@ func (p *ownerRun) takeBack(ctx context.Context, r returned) (none, error) {
 		// The task is not written with its failed rollouts, so that it can be played when the outage is over.
 		if e.outages >= maxOutages {
 			lost = blame.Failure(r.Verdict, "worker "+m.worker.Name, errors.New(r.Outage))
-			p.lost = engine.GaveUpError{Lost: p.lost.Lost + 1, Last: lost}
+			p.lost = batch.GaveUpError{Lost: p.lost.Lost + 1, Last: lost}
 			p.remove(key)
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"focus/agent/batch"
 	"focus/cmd/internal/cluster/queue"
-	"focus/cmd/internal/engine"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/secret"
 	"focus/internal/resume/replies"
@@ -33,7 +33,7 @@ type tasks struct {
 	tickets  map[rollout.TaskID]queue.Ticket
 	extended time.Time
 	// memories has [work].Memory of the tasks that play.
-	memories map[rollout.TaskID]engine.Memory
+	memories map[rollout.TaskID]batch.Memory
 	// period counts the calls of [tasks.tidy]. takenIn has the period in which each ticket was taken.
 	period  int
 	takenIn map[rollout.TaskID]int
@@ -42,11 +42,11 @@ type tasks struct {
 func newTasks(playing, sending context.Context, s *session, j *workerJob) *tasks {
 	return &tasks{
 		s: s, job: j, playing: playing, sending: sending, log: j.Engine.Log, taker: queue.Taker{Queue: s.queue}, extended: time.Now(),
-		tickets: map[rollout.TaskID]queue.Ticket{}, memories: map[rollout.TaskID]engine.Memory{}, takenIn: map[rollout.TaskID]int{},
+		tickets: map[rollout.TaskID]queue.Ticket{}, memories: map[rollout.TaskID]batch.Memory{}, takenIn: map[rollout.TaskID]int{},
 	}
 }
 
-// Next implements [engine.Feed].
+// Next implements [batch.Feed].
 func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 	err := t.await(ctx, func() bool { return !t.alone || len(t.tickets) == 0 })
 	for err == nil {
@@ -81,7 +81,7 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 		}
 		switch {
 		case err != nil:
-			t.Done(key, engine.ErrDropped)
+			t.Done(key, batch.ErrDropped)
 		case v == returnLater:
 			t.drop(key).Return(t.s.welcome.Lease / 8)
 		case v == tryElsewhere:
@@ -109,8 +109,8 @@ func (t *tasks) openSource(w work) error {
 	return err
 }
 
-// memoryOf is [engine.Config.Memory].
-func (t *tasks) memoryOf(task rollout.Task) (m engine.Memory) {
+// memoryOf is [batch.Config.Memory].
+func (t *tasks) memoryOf(task rollout.Task) (m batch.Memory) {
 	t.change(func() { m = t.memories[task.Key()] })
 	return m
 }
@@ -177,8 +177,8 @@ func (t *tasks) endIfStalled() (late bool) {
 	return late
 }
 
-// Write implements [engine.Sink]. It returns when the owner has the group.
-func (t *tasks) Write(g engine.Group) error {
+// Write implements [batch.Sink]. It returns when the owner has the group.
+func (t *tasks) Write(g batch.Group) error {
 	ctx := t.sending
 	q := t.s.queue
 	key := g.Task.Key()
@@ -230,10 +230,10 @@ func (t *tasks) Write(g engine.Group) error {
 	return nil
 }
 
-// Flush implements [engine.Sink]. An owner that dies before a group is durable offers its task again.
+// Flush implements [batch.Sink]. An owner that dies before a group is durable offers its task again.
 func (t *tasks) Flush() error { return nil }
 
-// Done implements [engine.Feed].
+// Done implements [batch.Feed].
 func (t *tasks) Done(key rollout.TaskID, err error) {
 	if err == nil {
 		t.log.Forget(key)

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 )
@@ -19,7 +19,7 @@ const workerLogLimit rundir.SizeLimit = 1 << 30
 // workerJob is a job that a worker has opened.
 type workerJob struct {
 	*job.Live
-	Engine engine.Config
+	Engine batch.Config
 }
 
 // open opens the job on a worker. It refuses other code or another model than the owner's. before has the
@@ -40,7 +40,7 @@ func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, 
 	// The log of replies keeps the header of the start, but the policy must be the one that the owner has now.
 	now := a.Part
 	now.Header.Model = cmp.Or(at.Adapter, a.Header.Model)
-	var c engine.Config
+	var c batch.Config
 	err = errors.Join(now.Same(l), a.hasVariables(ctx, l.Python()))
 	if err == nil {
 		c, err = a.Begin(ctx, l, at.Dir, workerLogLimit, before)

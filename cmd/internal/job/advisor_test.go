@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 )
 
 // advisorOf returns the advisor of the test job with overrides.

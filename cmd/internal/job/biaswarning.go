@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/search/credit"
 )
 

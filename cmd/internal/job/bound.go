@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/policy"
 )

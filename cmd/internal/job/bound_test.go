@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/reward"
+	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/calculator"
@@ -251,7 +251,7 @@ func TestSessionsAreClosedHoweverTheRunEnds(t *testing.T) {
 				l := opened(t, withEnv(script, e), treeJob(t), c.set...)
 				sum, err := l.Run(ctx, Options{Out: filepath.Join(t.TempDir(), "run")})
 				if c.gaveUp {
-					_, ok := errors.AsType[*engine.GaveUpError](err)
+					_, ok := errors.AsType[*batch.GaveUpError](err)
 					require.True(t, ok, "got %v", err)
 				} else {
 					require.NoError(t, err)

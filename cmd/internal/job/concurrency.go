@@ -3,8 +3,8 @@ package job
 import (
 	"slices"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
+	"focus/internal/batch/tally"
 )
 
 // fixedBy returns the reason why the number of concurrent rollouts stays fixed. The result is empty if that number may
@@ -39,24 +39,24 @@ func (s *Source) inPython() bool { return KindOf(&s.Plan.registry.Envs, s.Plan.C
 
 // weight returns what one rollout of the source occupies on this machine: processes of its own, a place in a Python
 // worker, or neither.
-func (s *Source) weight() engine.Weight {
+func (s *Source) weight() batch.Weight {
 	program := s.Plan.program()
 	switch {
 	case s.Env.Abilities().Terminal != nil, program != nil && program.Process:
-		return engine.OwnProcesses
+		return batch.OwnProcesses
 	case s.inPython(), program != nil && !s.Plan.HandsOut():
-		return engine.InPython
+		return batch.InPython
 	}
-	return engine.Light
+	return batch.Light
 }
 
 // growth returns the settings with which the engine raises the number of concurrent rollouts. The result is nil if that
 // number is fixed, or if the policy does not report the load of its servers.
-func (l *Live) growth() *engine.Growth {
+func (l *Live) growth() *batch.Growth {
 	if l.Model.Can.Servers == nil || l.Sources.fixedBy(l.Plan) != "" {
 		return nil
 	}
-	g := &engine.Growth{Meter: l.newMeter()}
+	g := &batch.Growth{Meter: l.newMeter()}
 	for _, s := range l.Sources {
 		g.Environment = g.Environment || !s.Plan.singleReply()
 		g.Weight = max(g.Weight, s.weight())

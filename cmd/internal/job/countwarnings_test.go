@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/foldcheck"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/foldcheck"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/rollout"
@@ -117,7 +117,7 @@ func TestAFullContextReplacesTheWarningOfAConstantRewardOnlyIfItGetsItsOwn(t *te
 	for finished, want := range map[int]string{64: "64 of 64 rollouts ended at the limit context_full", 1000: "the environment gave 0"} {
 		r, shown := warningRun(t)
 		for range 8 {
-			r.constantRewards.Add(engine.Group{Count: full(8, 8).Tally, FirstValues: []engine.RewardValues{{Rollouts: 8, OfEnv: true}}})
+			r.constantRewards.Add(batch.Group{Count: full(8, 8).Tally, FirstValues: []batch.RewardValues{{Rollouts: 8, OfEnv: true}}})
 		}
 		r.Evaluates = true // it then needs no files
 		r.outageWait = new(blame.OutageWait)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/shaping"
 	"focus/dataset"
+	"focus/internal/batch/shaping"
 	"focus/internal/config"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"

@@ -3,8 +3,8 @@ package job
 import (
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/host/pausetime"
 )
 

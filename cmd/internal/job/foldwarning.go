@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/foldcheck"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/batch/foldcheck"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

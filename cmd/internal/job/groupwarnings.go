@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/dataset"
 	"focus/internal/fault/notice"
 )
 
 // warnOfGroup gives the warnings that can show a finished group to be wrong. It runs before the group is written,
 // because the next report of the run would come too late to stop it.
-func (l *Live) warnOfGroup(g engine.Group) {
+func (l *Live) warnOfGroup(g batch.Group) {
 	l.Gather()
 	channel := l.Plan.Warnings
 	if slices.ContainsFunc(g.Rows.Samples, lacksFinish) {

@@ -15,11 +15,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
 	"focus/env"
 	single "focus/env/reply"
 	"focus/env/reward"
+	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -185,7 +185,7 @@ func TestJobWithOnlyBrokenRewardsFails(t *testing.T) {
 		return out
 	}
 	_, _, err := run(t, opened(t, withReward(answering, score), questions(t, "{kind: tested, on_error: skip}")))
-	gaveUp, ok := errors.AsType[*engine.GaveUpError](err)
+	gaveUp, ok := errors.AsType[*batch.GaveUpError](err)
 	require.True(t, ok, "%v", err)
 	require.ErrorContains(t, gaveUp, "score.py:3: KeyError: 'solution'")
 }

@@ -6,9 +6,9 @@ import (
 	"errors"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
 	"focus/env"
 	"focus/env/reward"
+	"focus/internal/batch/tally"
 	"focus/internal/config"
 )
 

@@ -6,9 +6,9 @@ import (
 	"iter"
 	"maps"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/method"
 	contexts "focus/context"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
+	"focus/internal/batch/tally"
 	"focus/internal/client/child"
 	"focus/internal/config"
 	"focus/internal/fault/blame"
@@ -58,7 +58,7 @@ type Live struct {
 	// needsSplit reports whether env.split_groups would put an idle Python worker to use.
 	needsSplit func() bool
 	// newMeter returns a meter for the load of this machine.
-	newMeter func() engine.Meter
+	newMeter func() batch.Meter
 }
 
 // newLive returns a Live in which nothing is open yet, and the [Deps] with which the kinds of the job are built.
@@ -70,7 +70,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.store = runStore{plan: p, model: l.Model}
 	l.judge = mistakeJudge{closers: &l.closers}
 	l.gateway = gatewayOnDemand{closers: &l.closers}
-	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
+	l.newMeter = func() batch.Meter { return sandbox.NewMeter() }
 	l.needsSplit = l.python.NeedsSplit
 	l.python.Notice = p.progress()
 	l.python.Warnings = p.Warnings
@@ -204,11 +204,11 @@ func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
 func (l *Live) Close() error { return l.closers.close() }
 
 // engine returns the configuration with which the engine plays the job, given its log of replies and its counters.
-func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
+func (l *Live) engine(log *replies.Log, count *tally.Totals) batch.Config {
 	run := l.Plan.Config.Run
-	c := engine.Config{
+	c := batch.Config{
 		Seed:        l.Plan.seed(),
-		Sources:     map[string]*engine.Source{},
+		Sources:     map[string]*batch.Source{},
 		Strategy:    l.Algorithm.Strategy,
 		Credit:      l.Algorithm.credit(l.Sources),
 		Method:      l.Algorithm.Estimate.Method,
@@ -228,7 +228,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 
 		LimitsSessions: l.Plan.setsConcurrency,
 		Retries:        run.Retries,
-		GiveUp:         engine.GiveUp{After: run.GiveUpAfter, IsDefault: !l.Plan.setsGiveUp},
+		GiveUp:         batch.GiveUp{After: run.GiveUpAfter, IsDefault: !l.Plan.setsGiveUp},
 		Drain:          run.Drain,
 		OutageWait:     &blame.OutageWait{Limit: run.OutageWait},
 		FlushAfter:     func() time.Duration { return 0 },

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"focus/agent"
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/env"
 	"focus/rollout"
 )
 
-// loop adapts the built-in agent loop to the interface [engine.Player].
+// loop adapts the built-in agent loop to the interface [batch.Player].
 type loop struct {
 	*agent.Agent
 	can env.Abilities
@@ -20,8 +20,8 @@ func newLoop(c agent.Config) (loop, error) {
 	return loop{a, c.Env.Abilities()}, err
 }
 
-func (p loop) Abilities() engine.Abilities {
-	return engine.Abilities{
+func (p loop) Abilities() batch.Abilities {
+	return batch.Abilities{
 		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.MaxSteps(),
 		Parser: p.Dialect(), Tools: p.usualTools, Start: p.Start, Next: p.Next, Follow: p.follow,
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/config"
 	"focus/internal/text/lazyregexp"
@@ -14,7 +14,7 @@ import (
 	"focus/rollout"
 )
 
-// This file connects the key on_error with the engine, which stops the job for broken code; see [engine.BrokenError].
+// This file connects the key on_error with the engine, which stops the job for broken code; see [batch.BrokenError].
 
 // onErrorKey matches the keys that a user sets in answer to that stop.
 var onErrorKey = lazyregexp.New(`^(mix\[\d+\]\.)?(env|reward(\[\d+\])?)\.on_error$`)
@@ -78,14 +78,14 @@ const (
 // noneSink stops the job at a task that gets None in one of its groups, and numbers in another. It sees the groups of
 // all workers.
 type noneSink struct {
-	engine.Sink
+	batch.Sink
 	marks *rundir.Marks
 	// replies has a reply that got None, by its mark.
 	replies map[int64]string
 }
 
 // watchingNones returns s with the check of [noneSink], if a task of the job can have several groups.
-func (r *running) watchingNones(s engine.Sink) (engine.Sink, error) {
+func (r *running) watchingNones(s batch.Sink) (batch.Sink, error) {
 	if p := r.live.Plan; !p.hasEpochs() && !p.Driven() {
 		return s, nil
 	}
@@ -93,7 +93,7 @@ func (r *running) watchingNones(s engine.Sink) (engine.Sink, error) {
 	return noneSink{s, marks, map[int64]string{}}, err
 }
 
-func (s noneSink) Write(g engine.Group) error {
+func (s noneSink) Write(g batch.Group) error {
 	for _, a := range g.Applied {
 		if err := s.compare(g.Task, a); err != nil {
 			return err
@@ -103,7 +103,7 @@ func (s noneSink) Write(g engine.Group) error {
 }
 
 // compare remembers what a reward has given to a group, unless an earlier group of the task contradicts it.
-func (s noneSink) compare(t rollout.Task, a engine.Applied) error {
+func (s noneSink) compare(t rollout.Task, a batch.Applied) error {
 	markOf := func(what string) int64 {
 		return rollout.DeriveSeed(what, a.Subject, t.Source, string(t.ID), string(t.Row[:min(len(t.Row), hashedRowBytes)]))
 	}

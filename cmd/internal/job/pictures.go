@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/program/picturecheck"
 	"focus/dataset"
 	"focus/internal/turn/content"
@@ -33,7 +33,7 @@ func (ck sourceChecker) checkPictures(ctx context.Context, s *Source) error {
 		return c.Policy.Under(err)
 	}
 	if ck.algorithm.Values.exists() && !ck.algorithm.Values.ReadsPictures {
-		return c.Value.Under(engine.ErrBlindValues)
+		return c.Value.Under(batch.ErrBlindValues)
 	}
 	if s.Teacher == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/config"
@@ -226,7 +226,7 @@ func (p *Plan) Hiding(ctx context.Context) context.Context {
 // RunID returns the id of the run. The same job always has the same id.
 func (p *Plan) RunID() rollout.RunID { return p.Mode.runID(p) }
 
-func (p *Plan) seed() engine.Seed { return runseed.Of(p.Config.Seed) }
+func (p *Plan) seed() batch.Seed { return runseed.Of(p.Config.Seed) }
 
 // Out returns the folder of the run: the value of the flag --out, or else output.dir of the job.
 func (p *Plan) Out(flag string) string {

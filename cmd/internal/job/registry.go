@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"focus/agent"
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/shaping"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
+	"focus/internal/batch/shaping"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
@@ -119,7 +119,7 @@ type ValueModel struct {
 }
 
 // Reward is one reward of a job file.
-type Reward = engine.Reward
+type Reward = batch.Reward
 
 // Registry holds the kinds that a job file can use.
 type Registry struct {
@@ -132,7 +132,7 @@ type Registry struct {
 	Strategies config.Registry[Deps, search.Strategy]
 	Estimators config.Registry[Deps, Estimator]
 	Values     config.Registry[Deps, ValueModel]
-	Players    config.Registry[Deps, engine.Player]
+	Players    config.Registry[Deps, batch.Player]
 	Rewards    config.Registry[Deps, Reward]
 
 	teachers config.Registry[Deps, policy.Policy]
@@ -161,7 +161,7 @@ func NewRegistry() *Registry {
 	r.Estimators.What = "advantage estimator"
 	r.Values.What = "value model"
 	r.Players.What = "player"
-	config.Register(&r.Players, agentLoop, "the agent loop of focus", func(d Deps, _ struct{}) (engine.Player, error) { return newLoop(*d.Agent) })
+	config.Register(&r.Players, agentLoop, "the agent loop of focus", func(d Deps, _ struct{}) (batch.Player, error) { return newLoop(*d.Agent) })
 	r.Rewards.What = "reward"
 	r.Rewards.Files = map[string]string{".py": "python"}
 	r.Strategies.Files = r.Rewards.Files

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine/rewind"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rewind"
 	"focus/search/credit"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/rewind"
 	"focus/env"
+	"focus/internal/batch/rewind"
 	"focus/search/credit"
 )
 

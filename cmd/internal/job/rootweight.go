@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"focus/agent/batch"
 	"focus/agent/group"
-	"focus/cmd/internal/engine"
 	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
 	"focus/rollout"
@@ -17,12 +17,12 @@ import (
 // rootWeight returns the weight that the root of each tree of a source has in the loss. Any constant gives an unbiased
 // gradient. The constant is the planned number of rollouts, with which a rollout has the mean weight 1, as in a group.
 // stored has the weights that a run has fixed already, by source, and these come first.
-func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[string]rundir.RootWeight) engine.RootWeight {
+func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[string]rundir.RootWeight) batch.RootWeight {
 	if fixed, ok := stored[from.Plan.Source]; ok {
-		return engine.RootWeight(fixed)
+		return batch.RootWeight(fixed)
 	}
 	if planned := a.knownSize(from); planned != 0 {
-		return engine.RootWeight{Planned: planned}
+		return batch.RootWeight{Planned: planned}
 	}
 	tree := search.NewTree("", from.first)
 	// A user's search may need real texts, and stop early on a made-up tree. The tree counts as far as it has grown,
@@ -30,7 +30,7 @@ func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[str
 	if s, err := search.New(tree, a.Strategy, search.Config{Bound: from.Bound, SparesAll: true}); err == nil {
 		method.GrowInFull(ctx, from.Player, s, a.madeUpStart(from))
 	}
-	return engine.RootWeightOf(tree, method.ComparesHints(a.Estimate.Method))
+	return batch.RootWeightOf(tree, method.ComparesHints(a.Estimate.Method))
 }
 
 // knownSize returns the planned number of rollouts of a tree ([credit.Tree].Planned), if the search strategy tells it.

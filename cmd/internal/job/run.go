@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/picture"

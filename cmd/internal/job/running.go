@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/stalefile"
 	"focus/internal/resume/replies"
@@ -36,7 +36,7 @@ type running struct {
 	// for zero variance, by memory or by a [Driver].
 	memory          *memoryFeed
 	rested          atomic.Int64
-	constantRewards engine.ConstantRewards
+	constantRewards batch.ConstantRewards
 	// unreproduced has the tasks that start at the root because their solved conversation could not be replayed.
 	unreproduced map[rollout.TaskID]bool
 	stored       storedValues
@@ -44,7 +44,7 @@ type running struct {
 	writeErr error
 }
 
-func (r *running) Write(g engine.Group) error {
+func (r *running) Write(g batch.Group) error {
 	r.warnOfReplies(g.Rows.Samples)
 	var outcome Outcome
 	if r.memory != nil {
@@ -104,7 +104,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	// A run is not complete after a warning that the job makes an error, even if all its groups are written. Otherwise
 	// the same command with --resume would report a success without checking again.
 	// That warning also cancels the rollouts that would have ended well, so the job can seem to have given up.
-	gaveUp := errors.As(err, new(*engine.GaveUpError))
+	gaveUp := errors.As(err, new(*batch.GaveUpError))
 	if fatal := l.Plan.Warnings.Err(); fatal != nil && (err == nil || gaveUp || errors.Is(err, context.Canceled) || errors.Is(err, fatal)) {
 		err = &RefusedError{fatal}
 	}

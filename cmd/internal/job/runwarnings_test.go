@@ -6,10 +6,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/policy"

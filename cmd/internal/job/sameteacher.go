@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/teacher"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/teacher"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 )
 
 // magnifiedWarning returns a warning if grpo has often made a full advantage of a small difference between rewards.

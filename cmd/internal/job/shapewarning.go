@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 )
 

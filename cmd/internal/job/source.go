@@ -12,12 +12,12 @@ import (
 	"sync/atomic"
 
 	"focus/agent"
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/teacher"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/starts"
 	"focus/cmd/internal/program/gateway"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/batch/teacher"
 	"focus/internal/config"
 	"focus/internal/fault/throttle"
 	"focus/rollout"
@@ -25,7 +25,7 @@ import (
 
 // Source is an opened source of tasks, with what plays and scores them.
 type Source struct {
-	engine.Source
+	batch.Source
 	// Plan is the job with the keys of this source.
 	Plan  *Plan
 	Env   env.Env

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/env"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

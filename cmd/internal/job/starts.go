@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset/taskfile"
@@ -124,7 +124,7 @@ const maxNamed = 10
 
 // nameUnreproduced lists a task whose solved conversation could not be replayed in a file of the run. Each process does
 // that once for a task, and also warns of its first maxNamed such tasks.
-func (r *running) nameUnreproduced(g engine.Group) error {
+func (r *running) nameUnreproduced(g batch.Group) error {
 	why := g.Count.First.Start
 	key := rollout.Task{ID: g.Task.ID, Source: g.Task.Source}.Key()
 	if why == "" || r.unreproduced[key] {

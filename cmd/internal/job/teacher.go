@@ -3,7 +3,7 @@ package job
 import (
 	"errors"
 
-	"focus/cmd/internal/engine/teacher"
+	"focus/internal/batch/teacher"
 	"focus/internal/config"
 	"focus/policy"
 )

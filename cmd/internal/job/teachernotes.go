@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine/teacher"
+	"focus/internal/batch/teacher"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/cmd/internal/engine/teacher"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/teacher"
 	"focus/policy"
 	"focus/rollout"
 )

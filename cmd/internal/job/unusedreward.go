@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 	"focus/rollout"
@@ -44,11 +44,11 @@ func (s *Source) foreseeUnusedReward(task rollout.Task) {
 // unusedRewardSink refuses the job before it writes a group in which the job's key `reward` has replaced a reward of the
 // environment that was not 0.
 type unusedRewardSink struct {
-	engine.Sink
+	batch.Sink
 	sources Sources
 }
 
-func (u unusedRewardSink) Write(g engine.Group) error {
+func (u unusedRewardSink) Write(g batch.Group) error {
 	for _, s := range u.sources {
 		if g.Count.UnusedEnvReward.NotZero > 0 && s.Plan.Source == g.Task.Source {
 			s.warnOfUnusedReward()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
 	"focus/internal/sandbox"
@@ -17,7 +17,7 @@ import (
 type Workers interface {
 	// Open is called when the folder of the run is locked. It may replace the job's policy with a wrapper.
 	Open(ctx context.Context, l *Live, dir string) error
-	// Play plays the tasks of the run as [engine.Run] does. A group that comes from another machine has no search tree.
+	// Play plays the tasks of the run as [batch.Run] does. A group that comes from another machine has no search tree.
 	Play(context.Context, Shared) error
 	// CheckRows lets a worker call [Sources.Scorable] with tasks of one source. It waits for one that has joined.
 	CheckRows(context.Context, []rollout.Task) error
@@ -30,9 +30,9 @@ type Workers interface {
 // Shared has what [Workers] need to play a run that has begun: the configuration of the engine, its tasks, and where
 // its groups go.
 type Shared struct {
-	engine.Config
-	Feed engine.Feed
-	Sink engine.Sink
+	batch.Config
+	Feed batch.Feed
+	Sink batch.Sink
 	// Dir is the folder of the run. Trees returns the ids of the trees that are written there.
 	Dir   string
 	Trees func() map[rollout.TreeID]bool
@@ -41,14 +41,14 @@ type Shared struct {
 	Check func(context.Context) error
 }
 
-func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
+func (r *running) runEngine(ctx context.Context, c batch.Config, f batch.Feed, s batch.Sink) error {
 	s, err := r.watchingNones(s)
 	if err != nil {
 		return err
 	}
 	s = recyclingSink{unusedRewardSink{refusingSink{s, r.live}, r.live.Sources}}
 	err = r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
-	if broken, ok := errors.AsType[*engine.BrokenError](err); ok {
+	if broken, ok := errors.AsType[*batch.BrokenError](err); ok {
 		return broken // without the words about writing a group
 	}
 	return err
@@ -65,7 +65,7 @@ func (thisProcess) CheckRows(context.Context, []rollout.Task) error {
 }
 
 func (thisProcess) Play(ctx context.Context, s Shared) error {
-	return engine.Run(ctx, s.Config, s.Feed, s.Sink)
+	return batch.Run(ctx, s.Config, s.Feed, s.Sink)
 }
 
 // TeacherModels returns the folder that each teacher has opened, by the path of the teacher's section in the job.
@@ -94,20 +94,20 @@ func (p *Plan) PolicyKey(key string) gjson.Result {
 
 // recyclingSink writes a group, and then frees the memory of its training sequences for reuse. The wrapped Sink must
 // not keep them.
-type recyclingSink struct{ engine.Sink }
+type recyclingSink struct{ batch.Sink }
 
-func (s recyclingSink) Write(g engine.Group) error {
+func (s recyclingSink) Write(g batch.Group) error {
 	defer g.Rows.Recycle()
 	return s.Sink.Write(g)
 }
 
 // refusingSink takes no group after a warning that stops the job, because that group may be the wrong one.
 type refusingSink struct {
-	engine.Sink
+	batch.Sink
 	live *Live
 }
 
-func (s refusingSink) Write(g engine.Group) error {
+func (s refusingSink) Write(g batch.Group) error {
 	s.live.warnOfGroup(g)
 	if err := s.live.Plan.Warnings.Err(); err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway"
+	"focus/internal/batch/tally"
 	"focus/internal/resume/replies"
 	"focus/internal/turn/foldnotes"
 	"focus/rollout"

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/rollout"
 )

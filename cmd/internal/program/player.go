@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway"
 	"focus/env/python"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/env/python"
+	"focus/internal/batch/tally"
 	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway"
+	"focus/internal/batch/tally"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )

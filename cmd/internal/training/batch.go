@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/cmd/internal/job/starts"
 	"focus/rollout"
 )
@@ -162,8 +162,8 @@ func (s *Session) awaitCreditState(ctx context.Context, g *group, task *rollout.
 	})
 }
 
-// memoryOf is [engine.Config.Memory].
-func (s *Session) memoryOf(t rollout.Task) (m engine.Memory) {
+// memoryOf is [batch.Config.Memory].
+func (s *Session) memoryOf(t rollout.Task) (m batch.Memory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g := s.playing[t.Key()]

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 )
 
 // Evaluated gives an evaluation the metrics of a batch. The zero value has no rows.

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )

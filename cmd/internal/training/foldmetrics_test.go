@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 )
 
 func TestABatchCountsShortenedRequestsAndUnusedSummaries(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 )
 
 func TestHacksOfDroppedGroupsAreCounted(t *testing.T) {

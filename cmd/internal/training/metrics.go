@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"maps"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/order"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"focus/cmd/internal/engine"
-	"focus/cmd/internal/engine/tally"
+	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 
@@ -42,7 +42,7 @@ type result struct {
 	openLength int
 }
 
-func resultOf(g engine.Group, outcome job.Outcome) (r *result, err error) {
+func resultOf(g batch.Group, outcome job.Outcome) (r *result, err error) {
 	r = &result{source: g.Task.Source, count: g.Count, outcome: outcome, dropReason: "no reward"}
 	r.scored = cmp.Or(g.Scored, time.Now())
 	trainable := false

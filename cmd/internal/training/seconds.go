@@ -3,8 +3,8 @@ package training
 import (
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 	"focus/internal/host/account"
 	"focus/policy"
 )

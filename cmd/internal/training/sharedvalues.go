@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"focus/cmd/internal/engine/shared"
 	"focus/dataset"
+	"focus/internal/batch/shared"
 )
 
 // sharedValues has the numbers that the searches of a training share. They change only between batches, so all groups

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/shared"
 	"focus/cmd/internal/job"
 	"focus/dataset"
+	"focus/internal/batch/shared"
 	"focus/internal/config"
 	"focus/search"
 )

@@ -13,12 +13,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/cmd/internal/engine/shared"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/order"
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset"
+	"focus/internal/batch/shared"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )

@@ -3,7 +3,7 @@ package training
 import (
 	"maps"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 )
 
 // Totals counts what a session has done in this process. A rollback takes nothing back, apart from Updates.

@@ -3,7 +3,7 @@ package training
 import (
 	"time"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 )
 
 // activity says who works at a moment of a training.

@@ -10,7 +10,7 @@ from typing import Any, NotRequired, TypedDict
 class BatchRequest(TypedDict):
     groups: NotRequired[int]
 
-# cmd/internal/engine/tally.Bound, which Go writes.
+# internal/batch/tally.Bound, which Go writes.
 class Bound(TypedDict):
     by: str
     reason: str
@@ -184,7 +184,7 @@ class Share(TypedDict):
     value: float
     standard_error: float | None
 
-# cmd/internal/engine/tally.SolvedTasks, which Go writes.
+# internal/batch/tally.SolvedTasks, which Go writes.
 class SolvedTasks(TypedDict):
     tasks: int
     solved: int
@@ -243,7 +243,7 @@ class StepRequest(TypedDict):
     filtered: NotRequired[Sequence[str] | None]
     version: NotRequired[int | None]
 
-# cmd/internal/engine/tally.Successes, which Go writes.
+# internal/batch/tally.Successes, which Go writes.
 class Successes(TypedDict):
     solved_above: float
     scored: int

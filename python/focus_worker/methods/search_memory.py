@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from .messages import SearchInput, SearchReport, SharedAddition
 
 PARAMETERS = ("state", "shared")
-# The Go package cmd/internal/engine/shared has the same limits, for a search in Go.
+# The Go package internal/batch/shared has the same limits, for a search in Go.
 MAX_NAMES = 1024
 MAX_NAME_BYTES = 128
 MAX_ADDITIONS = 4096

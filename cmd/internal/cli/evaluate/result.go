@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/text/figures"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"focus/cmd/internal/cli/metrics/progress"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/tally"
 	"focus/internal/host/account"
 	"focus/policy"
 )

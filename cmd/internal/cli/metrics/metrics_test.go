@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cluster"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/secret"
 	"focus/policy"
 	"focus/rollout"

@@ -16,9 +16,9 @@ import (
 
 	"focus/cmd/internal/cli/metrics/progress"
 	"focus/cmd/internal/cluster"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 	model "focus/policy"
 	"focus/rollout"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

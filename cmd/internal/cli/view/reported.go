@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/tally"
 )
 
 // maxMetricCurves is the most curves of what the rewards and the environment report.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/text/figures"
 	"focus/rollout"
 )

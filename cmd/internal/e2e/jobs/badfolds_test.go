@@ -11,8 +11,8 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/cli"
-	"focus/cmd/internal/engine/foldcheck"
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/foldcheck"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/testkit/slowtest"
 )

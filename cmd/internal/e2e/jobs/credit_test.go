@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/cmd/internal/engine/shaping"
 	"focus/cmd/internal/job"
 	"focus/dataset"
+	"focus/internal/batch/shaping"
 	"focus/internal/config"
 	"focus/internal/testkit/slowtest"
 	"focus/search/credit"

@@ -10,8 +10,8 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/cli/evaluate"
-	"focus/cmd/internal/engine/tally"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )

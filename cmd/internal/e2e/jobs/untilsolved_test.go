@@ -15,8 +15,8 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/cli/evaluate"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
+	"focus/internal/batch/tally"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"

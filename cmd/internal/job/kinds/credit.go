@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"focus/cmd/internal/engine/rewind"
-	"focus/cmd/internal/engine/shaping"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/method"
+	"focus/internal/batch/rewind"
+	"focus/internal/batch/shaping"
 	"focus/internal/config"
 	"focus/internal/config/defaults"
 	"focus/search/credit"

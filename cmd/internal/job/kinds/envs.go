@@ -1,7 +1,6 @@
 package kinds
 
 import (
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
 	"focus/env"
 	"focus/env/calculator"
@@ -14,6 +13,7 @@ import (
 	"focus/env/remote"
 	"focus/env/reply"
 	"focus/env/terminal"
+	"focus/internal/batch/tally"
 )
 
 // registerEnvs adds the environments that come with focus.

@@ -1,8 +1,8 @@
 package kinds
 
 import (
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job"
+	"focus/internal/batch/tally"
 	"focus/policy/openai"
 	"focus/policy/server"
 	"focus/policy/tinylm"

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/cmd/internal/engine/rewind"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/method"
+	"focus/internal/batch/rewind"
 	"focus/search"
 )
 

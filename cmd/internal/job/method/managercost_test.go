@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/foldcheck"
 	contexts "focus/context"
 	"focus/env/python"
+	"focus/internal/batch/foldcheck"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"focus/agent"
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/internal/turn/logprobs"
 	"focus/rollout"
 )
@@ -125,7 +125,7 @@ func madeUpScore(tokens, top int) rollout.ScoreResult {
 // scores answers the calls of score in one call of a search, a value model or an estimator.
 type scores struct {
 	*function
-	with        engine.Access
+	with        batch.Access
 	isRehearsal bool
 	// admit returns an error if the budget has no room to score so many tokens. See [agent.Scorer].
 	admit func(tokens int) error

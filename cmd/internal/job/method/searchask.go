@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"focus/agent"
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/rollout"
 	"focus/search"
@@ -19,7 +19,7 @@ const askingBranch = "search"
 // training sequence.
 type searchAsker struct {
 	*function
-	with        engine.Access
+	with        batch.Access
 	tree        *search.Tree
 	isRehearsal bool
 	fits        func(search.Cost) bool
@@ -34,7 +34,7 @@ type searchAsker struct {
 }
 
 // ask is the [operation] for the calls of t.ask.
-func (p *planner) ask(ctx context.Context, with engine.Access, requests []request) ([]any, search.Cost, error) {
+func (p *planner) ask(ctx context.Context, with batch.Access, requests []request) ([]any, search.Cost, error) {
 	a := searchAsker{function: p.function, with: with, tree: p.tree, isRehearsal: p.isRehearsal, fits: p.fits, name: "t.ask", progress: p.asked}
 	answers, err := a.answer(ctx, requests)
 	if err != nil && !errors.Is(err, errBudgetSpent) {

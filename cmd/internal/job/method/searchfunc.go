@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/internal/config/embedded"
 	"focus/internal/fault/blame"
 	"focus/rollout"
@@ -56,7 +56,7 @@ func (s *funcSearch) Memory() SearchMemory {
 	return SearchMemory{State: s.own.UsesState, Shared: s.own.UsesShared}
 }
 
-func (s *funcSearch) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (string, error) {
+func (s *funcSearch) Rehearse(ctx context.Context, player batch.Player, tree *search.Search, start search.Checkpoint) (string, error) {
 	return s.rehearseSearch(ctx, player, tree, start)
 }
 
@@ -77,11 +77,11 @@ type funcPlanner struct {
 	of       *funcSearch
 	tree     *search.Tree
 	// with gives access to the policy and the log during the current call of Plan.
-	with engine.Access
+	with batch.Access
 	// asked is the state of the search's questions between rounds.
 	asked progress
 	// written is what the latest call of the search's function has left for later groups, unless writeErr is set.
-	written  engine.Written
+	written  batch.Written
 	writeErr error
 	// hasMadeUp says that the search function has been given made-up data in the check at the start.
 	isRehearsal, hasMadeUp bool
@@ -93,7 +93,7 @@ func (p *funcPlanner) Applied(x search.Expansion, nodes []*search.Node) { p.sele
 
 func (p *funcPlanner) beginRehearsal() { p.isRehearsal = true }
 
-func (p *funcPlanner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
+func (p *funcPlanner) Plan(ctx context.Context, with batch.Access, turns int) (picks int, err error) {
 	p.with = with
 	can := search.Abilities{MaxTurns: turns, Text: p.of.job.textOf, Ask: p.ask, Score: p.score, Remember: p.remember}
 	if p.isRehearsal {

@@ -3,7 +3,7 @@ package method
 import (
 	"context"
 
-	"focus/cmd/internal/engine"
+	"focus/agent/batch"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -28,7 +28,7 @@ type OwnSearch interface {
 	ShareState(m credit.Method)
 	// Rehearse checks the search at the start: it runs the first rounds with made-up turns after start. tree must be a
 	// new search of this allocator. It returns the state of the task that the search has left.
-	Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (state string, err error)
+	Rehearse(ctx context.Context, player batch.Player, tree *search.Search, start search.Checkpoint) (state string, err error)
 }
 
 // OwnSearchOf returns the search of a strategy if a user has written it as one function, and else nil.
@@ -41,14 +41,14 @@ func OwnSearchOf(s search.Strategy) OwnSearch {
 }
 
 // Rehearse implements [OwnSearch].
-func (s *Search) Rehearse(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (string, error) {
+func (s *Search) Rehearse(ctx context.Context, player batch.Player, tree *search.Search, start search.Checkpoint) (string, error) {
 	return s.rehearseSearch(ctx, player, tree, start)
 }
 
-func (f *function) rehearseSearch(ctx context.Context, player engine.Player, tree *search.Search, start search.Checkpoint) (string, error) {
+func (f *function) rehearseSearch(ctx context.Context, player batch.Player, tree *search.Search, start search.Checkpoint) (string, error) {
 	p, isFunction := tree.Waiting().(rehearser)
 	err := madeUpPlay{player: player, start: start, turns: rehearsedTurns, rounds: rehearsedRounds}.grow(ctx, tree)
-	var written engine.Written
+	var written batch.Written
 	if isFunction {
 		written, _ = p.Written() // if the made-up turns have caused an error, the estimator is tried with an empty state
 	}
@@ -58,14 +58,14 @@ func (f *function) rehearseSearch(ctx context.Context, player engine.Player, tre
 // rehearser runs an [OwnSearch] on one tree, and can be switched to made-up answers for the check at the start.
 type rehearser interface {
 	beginRehearsal()
-	Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error)
+	Plan(ctx context.Context, with batch.Access, turns int) (picks int, err error)
 	Close()
-	Written() (engine.Written, error)
+	Written() (batch.Written, error)
 }
 
 // GrowInFull runs a new search, in Python or in Go, with made-up rollouts that are as long as the agent loop allows. If
 // the search fails on them, its tree keeps the nodes that it has so far.
-func GrowInFull(ctx context.Context, player engine.Player, s *search.Search, start search.Checkpoint) {
+func GrowInFull(ctx context.Context, player batch.Player, s *search.Search, start search.Checkpoint) {
 	// Ignore a panic: an allocator in Go may rely on the state of its environment, which a made-up rollout lacks.
 	defer func() { _ = recover() }()
 	turns, _ := player.Bounds(rollout.State{}, 0)
@@ -74,7 +74,7 @@ func GrowInFull(ctx context.Context, player engine.Player, s *search.Search, sta
 
 // madeUpPlay runs a search for some rounds without a model, on made-up rollouts that all have the same number of turns.
 type madeUpPlay struct {
-	player        engine.Player
+	player        batch.Player
 	start         search.Checkpoint
 	turns, rounds int
 }
@@ -87,7 +87,7 @@ func (m madeUpPlay) grow(ctx context.Context, s *search.Search) error {
 	p.beginRehearsal()
 	defer p.Close()
 	for round := 0; round < m.rounds && s.Waiting() != nil; round++ {
-		if _, err := p.Plan(ctx, engine.Access{Task: &s.Tree().Task, Player: m.player}, m.turns); err != nil {
+		if _, err := p.Plan(ctx, batch.Access{Task: &s.Tree().Task, Player: m.player}, m.turns); err != nil {
 			return err
 		}
 		s.Resume()

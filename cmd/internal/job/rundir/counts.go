@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 )
 
 // Written describes the groups in the files.

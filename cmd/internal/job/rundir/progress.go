@@ -1,7 +1,7 @@
 package rundir
 
 import (
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/client/downloads"
 	"focus/internal/resume/replies"
 	"focus/policy"

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

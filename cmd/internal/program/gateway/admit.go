@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 )
 

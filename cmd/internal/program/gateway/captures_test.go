@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
 	"focus/cmd/internal/program/gateway/wire/wiretest"
+	"focus/internal/batch/tally"
 )
 
 // rowsOfCaptures has the rows of the captures that hold one run of one program.

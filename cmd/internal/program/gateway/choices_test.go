@@ -14,7 +14,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

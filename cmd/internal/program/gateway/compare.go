@@ -10,8 +10,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

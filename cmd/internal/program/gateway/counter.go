@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 )
 
 // maxCounts bounds the counts of a rollout. Once it has so many keys, a program can add no further name to them.

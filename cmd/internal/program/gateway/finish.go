@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

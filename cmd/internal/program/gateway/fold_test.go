@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/engine/foldcheck"
+	"focus/internal/batch/foldcheck"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

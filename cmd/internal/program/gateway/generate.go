@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/tally"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/tally"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )

@@ -8,8 +8,8 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/rollout"

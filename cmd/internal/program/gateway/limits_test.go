@@ -16,7 +16,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/scripted"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/tally"
 	"focus/internal/client/chatapi"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"

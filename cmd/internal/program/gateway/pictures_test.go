@@ -18,7 +18,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/turn/picture"
 	"focus/internal/turn/picture/picturetest"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

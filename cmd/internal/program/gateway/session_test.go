@@ -19,7 +19,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/host/kvslot"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"

@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"focus/agent"
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/tally"
 	"focus/internal/client/chatapi"
 	"focus/internal/fault/blame"
 	"focus/rollout"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"focus/cmd/internal/engine/tally"
+	"focus/internal/batch/tally"
 	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )

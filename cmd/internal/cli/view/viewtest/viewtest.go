@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"focus/cmd/internal/engine/tally"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 

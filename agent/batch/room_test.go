@@ -1,0 +1,36 @@
+package batch
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"focus/internal/batch/tally"
+	"focus/internal/sandbox"
+)
+
+func TestCommandsTakeHalfOfEachResource(t *testing.T) {
+	const plenty = 1 << 40
+	for name, c := range map[string]struct {
+		megabytes, processes, files int64
+		fits                        int
+		short                       tally.Resource
+	}{
+		"memory":     {60_000, plenty, plenty, 300, tally.Memory},
+		"processes":  {plenty, 4000, plenty, 200, tally.Processes},
+		"open files": {plenty, plenty, 1000, 125, tally.OpenFiles},
+		"plenty":     {plenty, plenty, plenty, 400, ""},
+	} {
+		r := room{weight: OwnProcesses}
+		// The job itself takes 50 of each. A rollout takes 100 MB, 10 threads and 4 files.
+		for _, n := range []int64{0, 200, 3} {
+			r.measure(sandbox.Usage{
+				Memory:    sandbox.Amount{Used: (50 + 100*n) << 20, Free: (c.megabytes - 100*n) << 20},
+				Processes: sandbox.Amount{Used: 50 + 10*n, Free: c.processes - 10*n},
+				Files:     sandbox.Amount{Used: 50 + 4*n, Free: c.files - 4*n},
+			}, int(n))
+		}
+		assert.Equal(t, c.fits, r.fits, name)
+		assert.Equal(t, c.short, r.short, name)
+	}
+}
