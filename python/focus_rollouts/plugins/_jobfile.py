@@ -90,6 +90,7 @@ class JobFile:
         self.unknown_defaults: list[str] = []
         own = self._keys.get("arrays") or []
         self.arrays: list[str] = list(own) if isinstance(own, list) else [own]
+        self.top_logprobs = 0  # How many top logprobs of each sampled token the trainer's loss needs.
 
     def has(self, key: str) -> bool:
         """Says whether the job sets a key, such as agent.max_steps."""
@@ -189,12 +190,16 @@ class JobFile:
             f"{setting} differs from credit.overlong and credit.soft_overlong of the job: remove one of them": differs
         }
 
-    def follow_arrays(self, how: Sampling, masks: object, experts: object, advice: str) -> dict[str, object]:
+    def follow_arrays(
+        self, how: Sampling, masks: object, experts: object, advice: str, *, top: int = 0
+    ) -> dict[str, object]:
         """Makes the job record the sampling masks and the routed experts, if the trainer replays them.
 
         Returns a problem for `refuse` if the job records masks that the trainer would not use.
         advice: tells the user how to make the trainer use the masks.
+        top: how many top logprobs the training's job records for each sampled token, for score centering.
         """
+        self.top_logprobs = top
         unused = "sampling_mask" in self.arrays and how.truncates and not masks
         wanted = {"sampling_mask": masks and how.truncates, "routed_experts": experts}
         self.arrays += [name for name, on in wanted.items() if on and name not in self.arrays]
@@ -208,7 +213,10 @@ class JobFile:
         search = self.section("search")
         sized = not self.tree or self._facts["begins_with_group"] and "size" not in search
         group = {"search.kind": search.get("kind", "group"), "search.size": how.size} if sized else {}
-        return self._playing(how) | self._credit | ({"arrays": self.arrays} if self.arrays else {}) | group
+        keys = self._playing(how)
+        if self.top_logprobs:
+            keys["sampling"]["top_logprobs"] = self.top_logprobs
+        return keys | self._credit | ({"arrays": self.arrays} if self.arrays else {}) | group
 
     def evaluation(self, how: Sampling) -> dict[str, Any]:
         """Returns the job keys for an evaluation.
