@@ -1,6 +1,8 @@
 """The versions of the trainers, and what the package declares."""
 
+import argparse
 import ast
+import dataclasses
 import importlib
 import re
 import sys
@@ -8,6 +10,7 @@ import tomllib
 import types
 import unittest
 import warnings
+from typing import override
 from unittest import mock
 
 from focus_rollouts.plugins import _releases
@@ -24,6 +27,69 @@ def installed(**versions):
         sys.modules,
         {name: version and types.SimpleNamespace(__version__=version) for name, version in versions.items()},
     )
+
+
+@dataclasses.dataclass
+class Theirs:
+    tokens: list = dataclasses.field(default_factory=list)
+
+    def step(self, batch, metrics, *, last=False):
+        pass
+
+    @property
+    def size(self):
+        return 1
+
+
+class RequireTest(unittest.TestCase):
+    def lacks(self, *uses):
+        with installed(verl="0.11.0"), self.assertRaisesRegex(ImportError, "(?s)verl 0.11.0.*pip install") as caught:
+            _releases.require(_releases.VERL, *uses)
+        return re.search(r"it lacks (.*)\. Run", str(caught.exception))[1]
+
+    def test_missing_names_are_named_together(self):
+        settings = argparse.Namespace(model={"path": None})
+        got = self.lacks(
+            _releases.Names("json.decoder", ["JSONDecoder.decode(s)", "JSONDecoder.decode(text)", "Gone.decode"]),
+            _releases.Names(Theirs, ["tokens", "step(batch, last)", "masks"]),
+            _releases.Names(settings, ["model.path", "model.name", "seed"]),
+            _releases.Names("json.gone", ["f"]),
+        )
+        self.assertEqual(
+            got,
+            "the parameter text of json.decoder.JSONDecoder.decode, json.decoder.Gone.decode, Theirs.masks, "
+            "Namespace.model.name, Namespace.seed, json.gone (module 'json' has no attribute 'gone')",
+        )
+
+    def test_an_override_needs_its_method_and_its_parameters(self):
+        class Fitting(Theirs):
+            @override
+            def step(self, rows, /, metrics, **more):
+                pass
+
+            @property
+            @override
+            def size(self):
+                return 2
+
+            def added(self):
+                pass
+
+        class Stale(Theirs):
+            @override
+            def step(self, batch, timing, *, first=False):
+                pass
+
+            @property
+            @override
+            def length(self):
+                return 2
+
+        self.assertEqual(
+            self.lacks(Fitting, Stale),
+            "the method length, which Stale overrides, the parameter timing of step, as Stale overrides it, "
+            "the parameter first of step, as Stale overrides it",
+        )
 
 
 class ReleasesTest(unittest.TestCase):

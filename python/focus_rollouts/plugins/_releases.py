@@ -5,9 +5,11 @@ from __future__ import annotations
 import contextlib
 import importlib
 import importlib.metadata
+import inspect
+import pkgutil
 import re
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from .._protocol._warnings import warn
 
@@ -30,6 +32,17 @@ class Library(NamedTuple):
         return f"{self.name}>={self.oldest[0]}.{self.oldest[1]},<{self.newest[0]}.{self.newest[1] + 1}"
 
 
+class Names(NamedTuple):
+    """The names that a plug-in uses of one module, class or object of its trainer.
+
+    owner: An object, such as the parsed settings, or the dotted name of a module or class.
+    names: Its attributes, fields or keys. "a.b" looks inside `a`, and "f(x, y)" also needs these parameters of `f`.
+    """
+
+    owner: object
+    names: Iterable[str]
+
+
 TRL = (Library("trl", (1, 21), (1, 21), (1, 21)), Library("transformers", (5, 0), (5, 19), (5, 27)))
 VERL = (Library("verl", (0, 9), (0, 9), (0, 10)),)
 SKYRL = (Library("skyrl", (0, 5), (0, 5), (0, 5)),)
@@ -38,6 +51,7 @@ MILES = (Library("miles", (0, 1), (0, 1), (0, 1)),)
 TINKER = (Library("tinker", (0, 43), (0, 43), (0, 43)),)
 # These trainers are not on PyPI, where the package `slime` is another project.
 _CLONES = {"slime": "THUDM/slime@v0.3.1", "miles": "radixark/miles@31f1ca96"}
+_MISSING = object()
 
 
 @contextlib.contextmanager
@@ -55,6 +69,79 @@ def checked(libraries: Sequence[Library]) -> Iterator[None]:
         raise kind(refusal(libraries, str(error)), name=error.name) from error
     if untested := [one for one, minor in known.items() if not one.oldest <= minor <= one.newest]:
         warn("version-untested", f"focus is not tested with {named(untested)}. If it fails, run: {_command(libraries)}")
+
+
+def require(libraries: Sequence[Library], *uses: Names | type) -> None:
+    """Raises an ImportError that names all that the plug-in uses and the installed trainer lacks.
+
+    A plug-in calls it before its first rollout, also with a tested release: a clone keeps its version between tags.
+
+    uses: Names, or a subclass of one of the trainer's classes. A method of it with `typing.override` must exist in the
+        trainer's class, since nobody would call it otherwise. It must also have that method's parameters, in their
+        order. Parameters before a `/` may have other names.
+    """
+    missing = [name for use in uses for name in (_missing(use) if isinstance(use, Names) else _vanished(use))]
+    if missing:
+        raise ImportError(refusal(libraries, f"it lacks {', '.join(dict.fromkeys(missing))}"))
+
+
+def _missing(use: Names) -> Iterator[str]:
+    owner = use.owner
+    title = owner if isinstance(owner, str) else type(owner).__name__
+    if isinstance(owner, str):
+        try:
+            owner = pkgutil.resolve_name(owner)
+        except (ImportError, AttributeError) as error:
+            yield f"{title} ({error})"
+            return
+    elif inspect.isclass(owner) or inspect.ismodule(owner):
+        title = owner.__name__
+    for name in use.names:
+        path, _, parameters = name.partition("(")
+        found = owner
+        for part in path.split("."):
+            found = _member(found, part)
+        if found is _MISSING:
+            yield f"{title}.{path}"
+        elif parameters:
+            lacking = [one for one in re.findall(r"\w+", parameters) if one not in _parameters(found)]
+            yield from (f"the parameter {one} of {title}.{path}" for one in lacking)
+
+
+def _member(owner: object, name: str) -> object:
+    if isinstance(owner, Mapping) and name in list(owner):
+        return owner[name]
+    # A field without a plain default is no attribute of its class.
+    is_field = isinstance(owner, type) and any(name in inspect.get_annotations(base) for base in owner.__mro__)
+    return getattr(owner, name, None if is_field else _MISSING)
+
+
+def _vanished(subclass: type) -> Iterator[str]:
+    for name in dir(subclass):
+        methods = [_function(vars(base)[name]) for base in subclass.__mro__ if name in vars(base)]
+        marks = [getattr(method, "__override__", False) is True for method in methods]
+        if not any(marks):
+            continue
+        if marks[-1]:
+            yield f"the method {name}, which {subclass.__name__} overrides"
+            continue
+        theirs = _parameters(methods[-1])
+        # A method that passes its arguments on does not say which ones it takes.
+        if any(one.kind is one.VAR_POSITIONAL for one in theirs.values()):
+            continue
+        for place, ours in enumerate(_parameters(methods[marks.index(True)]).values()):
+            is_moved = ours.kind is ours.POSITIONAL_OR_KEYWORD and list(theirs)[place : place + 1] != [ours.name]
+            if is_moved or (ours.kind is ours.KEYWORD_ONLY and ours.name not in theirs):
+                yield f"the parameter {ours.name} of {name}, as {subclass.__name__} overrides it"
+
+
+def _function(member: object) -> object:
+    """Returns the function of a property, a class method or a static method."""
+    return member.fget if isinstance(member, property) else getattr(member, "__func__", member)
+
+
+def _parameters(function: Any) -> Mapping[str, inspect.Parameter]:
+    return inspect.signature(function).parameters if callable(function) else {}
 
 
 def refusal(libraries: Sequence[Library], reason: str) -> str:
