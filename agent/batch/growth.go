@@ -9,7 +9,7 @@ import (
 	"focus/internal/batch/tally"
 	"focus/internal/fault/throttle"
 	"focus/internal/host/concurrency"
-	"focus/internal/sandbox"
+	"focus/internal/host/hostlimit"
 	"focus/policy"
 )
 
@@ -35,7 +35,7 @@ type Growth struct {
 // Meter measures how much of the machine's resources is used, and reports false if it cannot. FreeMemory is quick, and
 // can be called during Read.
 type Meter interface {
-	Read() (u sandbox.Usage, known bool)
+	Read() (u hostlimit.Usage, known bool)
 	FreeMemory() (bytes int64, known bool)
 }
 
@@ -230,7 +230,7 @@ func (g *governor) read(ctx context.Context) {
 // environmentLags reports whether most rollouts are in their environment, and many of them wait there for a core, a
 // Python worker or a sandbox. More rollouts would then only make each call slower. Rollouts that are still
 // starting do not count, because their number does not grow.
-func (g *governor) environmentLags(usage sandbox.Usage, queued int) bool {
+func (g *governor) environmentLags(usage hostlimit.Usage, queued int) bool {
 	e := g.engine
 	starting := g.tries.startingCount()
 	settled := int(e.gauges.playing.Load()) - starting

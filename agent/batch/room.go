@@ -5,7 +5,7 @@ import (
 
 	"focus/internal/batch/tally"
 	"focus/internal/host/concurrency"
-	"focus/internal/sandbox"
+	"focus/internal/host/hostlimit"
 )
 
 // Weight says what a rollout needs on this machine beside its tokens: nothing, a Python worker, or
@@ -54,7 +54,7 @@ type resourceUse struct {
 
 // fitting records a measurement of a resource, and returns how many rollouts fit into half of it. least is the smallest
 // amount that one rollout is assumed to use.
-func (c *resourceUse) fitting(a sandbox.Amount, busiest int, least int64) int {
+func (c *resourceUse) fitting(a hostlimit.Amount, busiest int, least int64) int {
 	if !c.begun {
 		c.begun = true
 		c.idle = a.Used
@@ -69,7 +69,7 @@ func (c *resourceUse) fitting(a sandbox.Amount, busiest int, least int64) int {
 
 // measure updates the estimate of how many rollouts fit, from a measurement with inFlight rollouts. The first
 // measurement must be made before any rollout starts.
-func (r *room) measure(u sandbox.Usage, inFlight int) {
+func (r *room) measure(u hostlimit.Usage, inFlight int) {
 	r.reserve = cmp.Or(r.reserve, u.Memory.Free/8)
 	r.busiest = max(r.busiest, inFlight)
 	r.fits = concurrency.Most

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"focus/internal/batch/tally"
-	"focus/internal/sandbox"
+	"focus/internal/host/hostlimit"
 )
 
 func TestCommandsTakeHalfOfEachResource(t *testing.T) {
@@ -24,10 +24,10 @@ func TestCommandsTakeHalfOfEachResource(t *testing.T) {
 		r := room{weight: OwnProcesses}
 		// The job itself takes 50 of each. A rollout takes 100 MB, 10 threads and 4 files.
 		for _, n := range []int64{0, 200, 3} {
-			r.measure(sandbox.Usage{
-				Memory:    sandbox.Amount{Used: (50 + 100*n) << 20, Free: (c.megabytes - 100*n) << 20},
-				Processes: sandbox.Amount{Used: 50 + 10*n, Free: c.processes - 10*n},
-				Files:     sandbox.Amount{Used: 50 + 4*n, Free: c.files - 4*n},
+			r.measure(hostlimit.Usage{
+				Memory:    hostlimit.Amount{Used: (50 + 100*n) << 20, Free: (c.megabytes - 100*n) << 20},
+				Processes: hostlimit.Amount{Used: 50 + 10*n, Free: c.processes - 10*n},
+				Files:     hostlimit.Amount{Used: 50 + 4*n, Free: c.files - 4*n},
 			}, int(n))
 		}
 		assert.Equal(t, c.fits, r.fits, name)

@@ -18,13 +18,7 @@ import (
 // Cores returns the cores of the job's container, or else the cores of its machine.
 func Cores() int { return shortage.ReadCapacity().Cores }
 
-// Usage is what this process and all below it take of the machine. Amount is one resource of it.
-type (
-	Usage  = shortage.Usage
-	Amount = shortage.Amount
-)
-
-// NewMeter returns what reads the [Usage] of this process.
+// NewMeter returns a meter of what this process and all below it take of the machine.
 func NewMeter() *shortage.Meter { return shortage.NewMeter("/") }
 
 // Fitting returns n, or fewer if the memory of the job's container is too small for n sandboxes at work.

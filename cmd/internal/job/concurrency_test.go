@@ -17,7 +17,7 @@ import (
 	"focus/env/calculator"
 	"focus/internal/config"
 	"focus/internal/fault/throttle"
-	"focus/internal/sandbox"
+	"focus/internal/host/hostlimit"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -64,9 +64,9 @@ func (g *growing) FreeMemory() (free int64, known bool) {
 	return free, !g.blind
 }
 
-func (g *growing) Read() (sandbox.Usage, bool) {
+func (g *growing) Read() (hostlimit.Usage, bool) {
 	free, known := g.FreeMemory()
-	return sandbox.Usage{Memory: sandbox.Amount{Used: g.memory - free, Free: free}, Files: sandbox.Amount{Free: 1 << 20}, Cores: 1}, known
+	return hostlimit.Usage{Memory: hostlimit.Amount{Used: g.memory - free, Free: free}, Files: hostlimit.Amount{Free: 1 << 20}, Cores: 1}, known
 }
 
 // hold counts a rollout as open for a time, in which it takes some memory.

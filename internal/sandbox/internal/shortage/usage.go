@@ -8,18 +8,7 @@ import (
 	"focus/internal/host/hostlimit"
 )
 
-// Amount is how much of a resource a job has taken, and how much more it could take.
-type Amount struct{ Used, Free int64 }
-
-// Usage is what this process and all processes below it take of the machine, or of their container.
-type Usage struct {
-	// Memory is in bytes, and Processes also counts threads. Files are the open ones of this process.
-	Memory, Processes, Files Amount
-	// Runnable counts the processes below this one that run or wait for one of the Cores.
-	Runnable, Cores int
-}
-
-// Meter reads the [Usage].
+// Meter reads the [hostlimit.Usage].
 type Meter struct {
 	root  string
 	view  hostlimit.View
@@ -40,7 +29,7 @@ func (m *Meter) FreeMemory() (bytes int64, known bool) {
 }
 
 // Read returns the usage now. It can take seconds on a busy machine, and is for one goroutine.
-func (m *Meter) Read() (u Usage, known bool) {
+func (m *Meter) Read() (u hostlimit.Usage, known bool) {
 	u.Memory.Free, known = m.FreeMemory()
 	if !known {
 		return u, false
@@ -54,7 +43,7 @@ func (m *Meter) Read() (u Usage, known bool) {
 
 	open, _ := os.ReadDir(filepath.Join(proc, "self/fd")) // it fails only if no file can be opened
 	mayOpen, _ := ulimit(m.root, "open files")
-	u.Files = Amount{Used: int64(len(open)), Free: mayOpen - int64(len(open))}
+	u.Files = hostlimit.Amount{Used: int64(len(open)), Free: mayOpen - int64(len(open))}
 
 	for i, p := range ownProcesses(proc) {
 		u.Memory.Used += privateBytes(filepath.Join(proc, p.id))

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/host/hostlimit"
 )
 
 func TestTheUsageIsThatOfOwnProcessesInTheirContainer(t *testing.T) {
@@ -32,7 +34,12 @@ func TestTheUsageIsThatOfOwnProcessesInTheirContainer(t *testing.T) {
 	}
 	got, known := NewMeter(m.root).Read()
 	require.True(t, known)
-	assert.Equal(t, Usage{Memory: Amount{30 * int64(os.Getpagesize()), 5000}, Processes: Amount{9, 30}, Files: Amount{1, 9}, Runnable: 2, Cores: 1}, got)
+	assert.Equal(t, hostlimit.Usage{
+		Memory:    hostlimit.Amount{Used: 30 * int64(os.Getpagesize()), Free: 5000},
+		Processes: hostlimit.Amount{Used: 9, Free: 30},
+		Files:     hostlimit.Amount{Used: 1, Free: 9},
+		Runnable:  2, Cores: 1,
+	}, got)
 }
 
 func TestTheKernelShowsTheMemoryOfAChild(t *testing.T) {
