@@ -1,8 +1,8 @@
 package batch
 
 import (
-	"focus/agent/group"
 	"focus/dataset"
+	"focus/internal/batch/convert"
 	"focus/internal/turn/returns"
 	"focus/search"
 	"focus/search/credit"
@@ -14,12 +14,12 @@ type estimator func(agent string, numbers credit.Tree) (*credit.Credit, error)
 
 // withAdvantages computes the advantages of a finished tree, and converts it into the input of [dataset.Build].
 func (e *engine) withAdvantages(s *source, t *search.Tree, found findings, estimate estimator) (dataset.Tree, error) {
-	c := group.Converter{
+	c := convert.Converter{
 		Estimate: estimate, Seed: string(e.Seed), Planned: s.RootWeight.of(t, e.ComparesHints),
 		Judged: s.Judged(), ComparesHints: e.ComparesHints,
 	}
 	if e.Fold != nil {
-		c.FoldRules = group.FoldRules(*e.Fold)
+		c.FoldRules = convert.FoldRules(*e.Fold)
 	}
 	invented := false
 	c.Amend = func(agent string, numbers credit.Tree) error {

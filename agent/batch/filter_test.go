@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/group"
+	"focus/internal/batch/convert"
 	"focus/rollout"
 	"focus/search/credit"
 )
@@ -23,7 +23,7 @@ func filtered(t *testing.T, f *dropFilter, source string, parts ...rollout.Part)
 		numbers = given
 		return credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: credit.DefaultOptions()}.Estimate(given)
 	}
-	_, err := group.Converter{Estimate: keep, Judged: parts != nil}.Convert(tree)
+	_, err := convert.Converter{Estimate: keep, Judged: parts != nil}.Convert(tree)
 	require.NoError(t, err)
 	if err := f.fill(tree, numbers); err != nil {
 		return 0, err

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"focus/agent/group"
+	"focus/internal/batch/convert"
 	"focus/internal/batch/rewind"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/secret"
@@ -83,7 +83,7 @@ func (e *engine) recordJudge(ctx context.Context, a *openGroup, found []rewind.F
 // searched for a mistake, so one that has corrected its mistake is not punished.
 func (e *engine) failed(n *search.Node) bool {
 	reward, scored := n.State.Reward()
-	return group.Compared(n) && scored && reward <= e.Strategy.SolvedAbove()
+	return convert.Compared(n) && scored && reward <= e.Strategy.SolvedAbove()
 }
 
 // findForCredit finds the mistakes of all failed rollouts of a finished tree, if the estimator reads mistakes. It

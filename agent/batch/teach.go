@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/agent/group"
 	"focus/dataset"
+	"focus/internal/batch/convert"
 	"focus/internal/batch/teacher"
 	"focus/internal/host/account"
 	"focus/search"
@@ -72,7 +72,7 @@ func (e *engine) addStandInRewards(s *source, t *search.Tree, numbers credit.Tre
 	}
 	for n := range t.Nodes() {
 		c := &numbers.Nodes[n.ID]
-		if !group.Compared(n) || c.Reward != nil {
+		if !convert.Compared(n) || c.Reward != nil {
 			continue
 		}
 		// The stand-in takes back the rewards of the steps. An episode that broke after a step reward of 4 has no reward

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"focus/agent/batch"
-	"focus/agent/group"
 	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/convert"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -42,7 +42,7 @@ func (a *Algorithm) knownSize(from *Source) int {
 	case a.forksOnlyAtRoot(from):
 		return credit.FirstRollouts
 	}
-	return group.RootWeight(a.Strategy)
+	return convert.RootWeight(a.Strategy)
 }
 
 // forksOnlyAtRoot reports whether the rollouts of a source that are compared with each other never share a turn.
@@ -81,7 +81,7 @@ func (s *Source) hasOneReply() bool {
 // trainsOnlyRoots reports whether a search strategy trains only rollouts that begin at the root. The branches of such a
 // strategy, if it has any, are probes.
 func trainsOnlyRoots(s search.Strategy) bool {
-	return group.RootWeight(s) == credit.FirstRollouts && !s.Rewinds()
+	return convert.RootWeight(s) == credit.FirstRollouts && !s.Rewinds()
 }
 
 // rootWeights returns the weight of the trees of each source, as far as it is fixed. The weights in stored come first.

@@ -1,11 +1,11 @@
-// Package shaping has the keys of a job for the rewards of single turns. Package group computes them.
+// Package shaping has the keys of a job for the rewards of single turns. Package convert computes them.
 package shaping
 
 import (
 	"fmt"
 	"math"
 
-	"focus/agent/group"
+	"focus/internal/batch/convert"
 )
 
 // FoldRules are the process rewards of FoldGRPO (arXiv 2510.11967) that need no second model to
@@ -34,7 +34,7 @@ type FoldRules struct {
 }
 
 // DefaultFoldRules returns the defaults of the fields.
-func DefaultFoldRules() FoldRules { return FoldRules(group.DefaultFoldRules()) }
+func DefaultFoldRules() FoldRules { return FoldRules(convert.DefaultFoldRules()) }
 
 // Validate reports every field that is not a finite number.
 func (r FoldRules) Validate() error {
