@@ -17,7 +17,6 @@ import (
 	"focus/cmd/internal/job/kinds"
 	"focus/env"
 	"focus/env/reward"
-	"focus/internal/batch/shaping"
 	"focus/internal/config"
 	"focus/internal/config/unmade"
 	"focus/search"
@@ -192,32 +191,10 @@ func registerGo[T any](registry *config.Registry[job.Deps, T], build func() (T, 
 // estimator returns Credit with the defaults of a job file.
 func (j Job) estimator() (Estimator, error) {
 	e := j.Credit
-	e.Method = methodByValue(e.Method)
 	if isZero(e.Options) {
 		e.Options = credit.DefaultOptions()
 	}
-	// Without rules no turn has a penalty, and FoldGRPO would be plain GRPO.
-	var rules *shaping.FoldRules
-	if credit.Has[credit.FoldShape](e.Method) {
-		rules = new(shaping.DefaultFoldRules())
-	}
-	return job.EstimatorOf(e, rules), e.Validate()
-}
-
-// methodByValue returns m without pointers to methods, because a run knows a method by its type.
-func methodByValue(m credit.Method) credit.Method {
-	if v := reflect.ValueOf(m); v.Kind() == reflect.Pointer && v.Type().Elem().PkgPath() == reflect.TypeFor[credit.Chain]().PkgPath() {
-		m = v.Elem().Interface().(credit.Method)
-	}
-	sum, ok := m.(credit.Combine)
-	if !ok {
-		return m
-	}
-	sum.Terms = slices.Clone(sum.Terms)
-	for i, term := range sum.Terms {
-		sum.Terms[i].Method = methodByValue(term.Method)
-	}
-	return sum
+	return job.EstimatorOf(e, nil), e.Validate()
 }
 
 // overrides returns the keys in the form of --set. It refuses those that the JSON written has too.

@@ -56,10 +56,12 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 	}
 }
 
-// Without its type, FoldShape would get no rules and be plain GRPO.
-func TestAPointerToAMethodIsTheMethod(t *testing.T) {
+// Without its rules, FoldShape would be plain GRPO.
+func TestAWrappedMethodGetsTheRulesForFolds(t *testing.T) {
 	fold := credit.DefaultFoldShape()
-	given := &credit.Combine{Terms: []credit.Term{{Weight: 1, Method: &fold}}}
-	require.IsType(t, credit.FoldShape{}, methodByValue(given).(credit.Combine).Terms[0].Method)
-	require.Same(t, &fold, given.Terms[0].Method, "the caller's terms stay")
+	for _, m := range []credit.Method{&fold, struct{ credit.Method }{fold}, &credit.Combine{Terms: []credit.Term{{Weight: 1, Method: &fold}}}} {
+		e, err := Job{Credit: credit.Estimator{Method: m}}.estimator()
+		require.NoError(t, err)
+		require.NotNil(t, e.Fold, "%T", m)
+	}
 }

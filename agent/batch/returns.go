@@ -15,7 +15,8 @@ const fullAdvantage = 0.5
 
 // countReturns counts how the returns of a group differ, for the advice about grpo and about pairs.
 func (e *engine) countReturns(count *tally.Counters, t *search.Tree, numbers credit.Tree, credits *credit.Credit) {
-	if e.Method == (credit.Chain{Base: credit.BaseGRPO}) || e.Method == (credit.Broadcast{Base: credit.BaseGRPO}) {
+	can := credit.Estimator{Method: e.Method}.Abilities()
+	if can.Standardizes {
 		countScale(count, returnsOf(t, numbers, credits), credits)
 	}
 	if e.Strategy.Name != "pairs" || len(e.Strategy.Passes) != 1 {
@@ -24,7 +25,7 @@ func (e *engine) countReturns(count *tally.Counters, t *search.Tree, numbers cre
 	// A search in Go can have any name.
 	if levels, ok := e.Strategy.Passes[0].Allocator.(search.Levels); ok && len(levels.Widths) == 2 && levels.Widths[1] == 2 {
 		steps := 0
-		if e.Method == (credit.Pairs{}) {
+		if can.ComparesPairs {
 			steps = levels.Segment
 		}
 		count.Twins(trunksOf(numbers, returnsOf(t, numbers, credits)), steps)

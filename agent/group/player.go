@@ -164,7 +164,7 @@ func (p *Player) Rows(t *search.Tree, e credit.Estimator) (dataset.Rows, error) 
 		Estimate: func(_ string, numbers credit.Tree) (*credit.Credit, error) { return e.Estimate(numbers) },
 		Seed:     string(p.seed), Planned: p.rootWeight(),
 	}
-	if credit.Has[credit.FoldShape](e.Method) {
+	if e.Abilities().ReadsShaping {
 		c.FoldRules = DefaultFoldRules()
 	}
 	tree, err := c.Convert(t)
@@ -177,7 +177,7 @@ func (p *Player) Rows(t *search.Tree, e credit.Estimator) (dataset.Rows, error) 
 
 func checkEstimator(e credit.Estimator) error {
 	switch {
-	case credit.Has[credit.Mistake](e.Method):
+	case e.Abilities().ReadsMistakes:
 		return errors.New("credit.Mistake needs the turns of mistakes, so use cmd.Job")
 	case e.Options.DropBy != "" && e.Options.DropBy != credit.DropByReturn:
 		return errors.New("DropBy names a reward of a job, so use cmd.Job")

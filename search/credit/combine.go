@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
 )
 
@@ -19,19 +18,6 @@ type Term struct {
 // 2601.04767). All terms have the same options. If one term gives a rollout or a turn no
 // advantage, the sum has none either. The values are those of the first term.
 type Combine struct{ Terms []Term }
-
-// Has reports whether m has the type M or *M, or is a [Combine] with such a term.
-func Has[M Method](m Method) bool {
-	switch m := any(m).(type) {
-	case M, *M:
-		return true
-	case *Combine:
-		return Has[M](*m)
-	case Combine:
-		return slices.ContainsFunc(m.Terms, func(t Term) bool { return Has[M](t.Method) })
-	}
-	return false
-}
 
 // ID returns combine(w·id + w·id).
 func (m Combine) ID() string {

@@ -10,11 +10,13 @@ import (
 )
 
 // Method is the formula of an estimator. Validate reports parameters out of
-// range.
+// range. A wrapper embeds a method, and then behaves as that method.
 type Method interface {
 	// ID returns the name with the parameters, such as tree.td{loo}.
 	ID() string
 	Validate() error
+	// Abilities says what the method needs and how it counts.
+	Abilities() Abilities
 	// apply computes the advantages of a compressed tree.
 	apply(t *compressed, o Options) applied
 }
@@ -149,7 +151,7 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), masked: map[pathNode]bool{}, byTurn: isByTurn(e.Method), lots: drawn}
+	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), masked: map[pathNode]bool{}, byTurn: e.Abilities().ByTurn, lots: drawn}
 	all, err := comparisons(cut, t)
 	if err != nil {
 		return nil, err

@@ -68,6 +68,7 @@
 //     Rollouts that begin with [Node.Apart] are then weighed by the rule of [FirstRollouts].
 //  10. The mean of weight × advantage over the lots of [Node.Chance] is that of the tree without
 //     lots. A method for which this would not hold returns an error.
+//  11. A method says what it needs in its [Abilities], so a wrapper that embeds one gives the same advantages.
 //
 // Package dataset writes the advantage of a turn to each of its tokens.
 //

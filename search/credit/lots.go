@@ -18,11 +18,12 @@ func (t Tree) hasLots() bool {
 // leaf-mean counts the rollouts after a lot, and gamma counts the forks.
 // Nothing is known of a user's method.
 func (e Estimator) allowsLots(t Tree) bool {
+	can := e.Abilities()
 	// rloo and drgrpo count rollouts too, and a stopped path is only one, however many its fork would have made.
-	if Has[Chain](e.Method) && t.forksBelowRoot() {
+	if can.CountsRollouts && t.forksBelowRoot() {
 		return false
 	}
-	return e.Options.Weighting == ChildMean && e.Options.Gamma == 1 && isLinear(e.Method)
+	return e.Options.Weighting == ChildMean && e.Options.Gamma == 1 && can.isLinear
 }
 
 func (t Tree) forksBelowRoot() bool {
@@ -35,20 +36,6 @@ func (t Tree) forksBelowRoot() bool {
 			return true
 		}
 		hasChild[n.Parent] = true
-	}
-	return false
-}
-
-func isLinear(m Method) bool {
-	switch m := m.(type) {
-	case Chain:
-		return m.Base != BaseGRPO
-	case TD:
-		return m.Form != TDStd
-	case Pairs:
-		return true
-	case Combine:
-		return !slices.ContainsFunc(m.Terms, func(t Term) bool { return !isLinear(t.Method) })
 	}
 	return false
 }

@@ -106,7 +106,7 @@ func TestLotsChangeNoWeightAndNoPushBeforeThemOnAverage(t *testing.T) {
 	for _, m := range linearMethods {
 		for _, s := range []*sketch{groupWithLots(), forksWithLots()} {
 			e := Estimator{m, DefaultOptions()}
-			if Has[Chain](m) && s.Planned != FirstRollouts {
+			if m.Abilities().CountsRollouts && s.Planned != FirstRollouts {
 				_, err := e.Estimate(s.Tree)
 				assert.ErrorIs(t, err, errLots, "a lot changes how many rollouts it counts")
 				continue

@@ -152,7 +152,7 @@ func (n Node) shaping() float64 {
 // mistake is an edge of its own. A node keeps its index and the last turns. The
 // turns before them become new nodes after all others. For a [TurnFunc], each turn is an edge.
 func (t Tree) cut(m Method) (Tree, error) {
-	byTurn := isByTurn(m)
+	byTurn := m.Abilities().ByTurn
 	mistakes, err := t.mistakes()
 	if err != nil {
 		return t, err

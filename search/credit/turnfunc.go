@@ -31,18 +31,6 @@ func (m TurnFunc) Validate() error {
 	return nil
 }
 
-func (TurnFunc) byTurn() bool { return true }
-
-func (m Combine) byTurn() bool {
-	return slices.ContainsFunc(m.Terms, func(x Term) bool { return isByTurn(x.Method) })
-}
-
-// isByTurn reports whether an estimator gives advantages to single turns, and so needs each turn as an edge of its own.
-func isByTurn(m Method) bool {
-	own, ok := m.(interface{ byTurn() bool })
-	return ok && own.byTurn()
-}
-
 // pathNode identifies a node on the path of one rollout. The rollout is named by its leaf.
 type pathNode struct{ leaf, node int }
 

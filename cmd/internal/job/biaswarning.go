@@ -2,7 +2,6 @@ package job
 
 import (
 	"fmt"
-	"slices"
 
 	"focus/internal/batch/tally"
 	"focus/search/credit"
@@ -64,14 +63,7 @@ func (e Estimator) countsRollouts() bool {
 	if e.Options != nil && e.Options.Weighting == credit.LeafMean {
 		return true
 	}
-	return hasTerm(e.Method, func(m credit.Method) bool {
-		switch m.(type) {
-		case credit.Chain, credit.Broadcast, credit.Redistribute, credit.TreeGRPO, credit.Subgroup, credit.TreeRL,
-			credit.Shrunk, credit.FoldShape, credit.Mistake:
-			return true
-		}
-		return false
-	})
+	return e.abilities().CountsRollouts
 }
 
 // unusedGamma returns a warning if the job sets credit.gamma and that key discounts no turn. Otherwise the result is
@@ -81,14 +73,7 @@ func (a *advisor) unusedGamma(trees tally.Shapes) string {
 		return ""
 	}
 	const cure = ". To prefer short rollouts, subtract a penalty for each turn from the reward"
-	discounts := hasTerm(a.algorithm.Estimate.Method, func(m credit.Method) bool {
-		switch m.(type) {
-		case credit.TD, credit.GAE, credit.Shrunk:
-			return true
-		}
-		return false
-	})
-	if !discounts {
+	if !a.algorithm.Estimate.abilities().Discounts {
 		return "credit.gamma changes no advantage, because only the estimators td, gae and shrunk discount" + cure
 	}
 	if trees.Forks == 0 && (trees.Trees > 0 || a.algorithm.allForkOnlyAtRoot(a.sources)) {
@@ -98,11 +83,7 @@ func (a *advisor) unusedGamma(trees tally.Shapes) string {
 	return ""
 }
 
-// hasTerm reports whether a condition holds for an advantage estimator. For an estimator that adds up others, it
-// reports whether the condition holds for one of these terms.
-func hasTerm(m credit.Method, matches func(credit.Method) bool) bool {
-	if sum, ok := m.(credit.Combine); ok {
-		return slices.ContainsFunc(sum.Terms, func(t credit.Term) bool { return hasTerm(t.Method, matches) })
-	}
-	return matches(m)
+// abilities returns those of the estimator's method. They are empty if it has none.
+func (e Estimator) abilities() credit.Abilities {
+	return credit.Estimator{Method: e.Method}.Abilities()
 }

@@ -91,9 +91,13 @@ type Estimator struct {
 	distill Distill
 }
 
-// EstimatorOf returns the estimator of a method. fold is nil unless the method reads
-// [credit.Node.Shaping].
+// EstimatorOf returns the estimator of a method. If fold is nil, a method that reads [credit.Node.Shaping] gets the
+// default rules.
 func EstimatorOf(e credit.Estimator, fold *shaping.FoldRules) Estimator {
+	// Without rules no turn has a penalty, and FoldGRPO would be plain GRPO.
+	if fold == nil && e.Abilities().ReadsShaping {
+		fold = new(shaping.DefaultFoldRules())
+	}
 	return Estimator{ID: e.ID(), Options: &e.Options, Fold: fold, Method: e.Method, Estimate: e.Estimate}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/rewind"
-	"focus/search/credit"
 )
 
 // UseJudge gives the job the model under search.judge, which names the turn of a mistake. It does nothing while the job
@@ -58,12 +57,7 @@ func nameTheTurn(section string) string {
 }
 
 // readsMistakes reports whether the advantage estimator is `credit: mistake`, or adds up estimators that include it.
-func (e Estimator) readsMistakes() bool {
-	return hasTerm(e.Method, func(m credit.Method) bool {
-		_, ok := m.(credit.Mistake)
-		return ok
-	})
-}
+func (e Estimator) readsMistakes() bool { return e.abilities().ReadsMistakes }
 
 // open probes the server of the judge. Without a judge, it refuses a job whose search or estimator needs the turn of a
 // mistake, if no source can name one.

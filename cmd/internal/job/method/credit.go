@@ -47,13 +47,11 @@ func (j *Job) NewCredit(ctx context.Context, c Config) (_ credit.Method, err err
 
 // estimatorsIn returns the Python estimators in m: m itself, or the terms of m if it combines several estimators.
 func estimatorsIn(m credit.Method) (all []*estimator) {
-	switch m := m.(type) {
-	case *estimator:
-		all = append(all, m)
-	case credit.Combine:
-		for _, term := range m.Terms {
-			all = append(all, estimatorsIn(term.Method)...)
-		}
+	if own, ok := m.(*estimator); ok {
+		return []*estimator{own}
+	}
+	for _, term := range (credit.Estimator{Method: m}).Abilities().Terms {
+		all = append(all, estimatorsIn(term.Method)...)
 	}
 	return all
 }

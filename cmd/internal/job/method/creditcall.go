@@ -59,8 +59,7 @@ func Estimate(ctx context.Context, e credit.Estimator, to *batch.CreditCall, g G
 }
 
 func (c *creditCall) bind(ctx context.Context, m credit.Method, weight float64) credit.Method {
-	switch m := m.(type) {
-	case *estimator:
+	if m, ok := m.(*estimator); ok {
 		t := creditTerm{estimator: m, call: c, weight: weight, stateKey: strconv.Itoa(c.terms)}
 		if c.Agent != "" {
 			t.stateKey += "/" + strings.ToValidUTF8(c.Agent, "?")
@@ -70,14 +69,15 @@ func (c *creditCall) bind(ctx context.Context, m credit.Method, weight float64) 
 		return credit.TurnFunc{Name: m.Name, Advantages: func(leaves []credit.Leaf, nodes []credit.Node) ([][]*float64, error) {
 			return t.advantages(ctx, leaves, nodes)
 		}}
-	case credit.Combine:
-		terms := slices.Clone(m.Terms)
-		for i, term := range terms {
-			terms[i].Method = c.bind(ctx, term.Method, weight*term.Weight)
-		}
-		return credit.Combine{Terms: terms}
 	}
-	return m
+	terms := slices.Clone(m.Abilities().Terms)
+	if terms == nil {
+		return m
+	}
+	for i, term := range terms {
+		terms[i].Method = c.bind(ctx, term.Method, weight*term.Weight)
+	}
+	return credit.Combine{Terms: terms}
 }
 
 // rolloutCredit has the advantages that Python returned for one rollout: one number for All turns, or one for Each
