@@ -203,7 +203,12 @@ class JobFile:
         unused = "sampling_mask" in self.arrays and how.truncates and not masks
         wanted = {"sampling_mask": masks and how.truncates, "routed_experts": experts}
         self.arrays += [name for name, on in wanted.items() if on and name not in self.arrays]
-        return {f"the trainer would not use the sampling mask that the job records: {advice}": unused}
+        return {
+            f"the trainer would not use the sampling mask that the job records: {advice}": unused,
+            # The advantages carry the importance ratio of the sampled token, which is not that of the other tokens.
+            "score centering needs the top logprobs of the trainer's sampling parameters: switch it off, or remove search.proposal": top
+            and self.section("search").get("proposal"),
+        }
 
     def training(self, how: Sampling) -> dict[str, Any]:
         """Returns the job keys for training with the trainer's sampling parameters and group size.

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from .._models._pixels import Shown, span
 from .._protocol._large import stored_info
-from .._rows import _sampling
+from .._rows import _sampling, _top
 from .._rows._agents import agent_rewards, rollout_reward
 from .._rows._pictures import Entries, moved
 from .._rows._teacher import taught
@@ -59,6 +59,7 @@ class Sample:
     # The routed experts of each token of the prompt and the response, except for the last token.
     experts: NDArray[Any] | None = None
     kept: Sets | None = None  # the sampling mask of the response
+    top: _top.Top | None = None  # The top logprobs of the response. A blank sequence has none.
     # The teacher's arrays, which cover the prompt and the response.
     teacher: dict[str, Any] = dataclasses.field(default_factory=dict)
     pictures: Entries = ()  # The images of the sequence. Their positions count from the start of the prompt.
@@ -277,6 +278,7 @@ def sample_of(row: Row) -> Sample:
         target=row["return"] or 0.0,  # Only a tree or a teacher trains a row without a return.
         experts=experts,
         kept=kept,
+        top=_top.of_response(row),
         teacher=taught(row),
         pictures=row.get("pictures") or (),
         spans=_sampling.spans(row),
