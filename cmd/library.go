@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"focus/agent"
 	"focus/agent/batch"
@@ -72,6 +73,20 @@ func (j Job) Run(ctx context.Context, dir string) (dataset.Report, error) {
 		return report, scrubbedError{err, secrets}
 	}
 	return report, nil
+}
+
+// plan reads Keys, and gives the job the values of the fields.
+func (j Job) plan() (*job.Plan, error) {
+	r := Builtin()
+	if j.Register != nil {
+		j.Register(r)
+	}
+	text := j.Keys
+	if strings.TrimSpace(text) == "" {
+		text = "{}"
+	}
+	given := job.Given{Agent: j.Agent, Search: j.Search, Credit: j.Credit, Rewards: j.Rewards, OnError: j.OnError, Value: j.Value}
+	return job.ParseWith(r, "cmd.Job", []byte(text), given)
 }
 
 func (j Job) run(ctx context.Context, dir string, log io.Writer) (dataset.Report, error) {

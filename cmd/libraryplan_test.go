@@ -12,9 +12,12 @@ import (
 	"focus/cmd/internal/job"
 	contexts "focus/context"
 	"focus/env/calculator"
+	"focus/env/reward"
+	"focus/internal/batch/wiring"
 	"focus/parser"
 	"focus/policy/scripted"
 	"focus/rollout"
+	"focus/search"
 	"focus/search/credit"
 )
 
@@ -52,7 +55,9 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 		j.Agent.Sampling = s
 		alone, err := agent.New(j.Agent)
 		require.NoError(t, err)
-		require.Equal(t, alone.Sampling().Temperature, agentKeys(j.Agent)["sampling.temperature"], "%+v", s)
+		plan, err := j.plan()
+		require.NoError(t, err)
+		require.Equal(t, alone.Sampling().Temperature, plan.Sampling().Temperature, "%+v", s)
 	}
 }
 
@@ -60,8 +65,21 @@ func TestGoJobLosesNoSettingOfTheAgent(t *testing.T) {
 func TestAWrappedMethodGetsTheRulesForFolds(t *testing.T) {
 	fold := credit.DefaultFoldShape()
 	for _, m := range []credit.Method{&fold, struct{ credit.Method }{fold}, &credit.Combine{Terms: []credit.Term{{Weight: 1, Method: &fold}}}} {
-		e, err := Job{Credit: credit.Estimator{Method: m}}.estimator()
-		require.NoError(t, err)
-		require.NotNil(t, e.Fold, "%T", m)
+		_, rules := wiring.Complete(credit.Estimator{Method: m})
+		require.NotNil(t, rules, "%T", m)
 	}
+}
+
+// The readers of a run, and --reuse, see this text.
+func TestARunDescribesItsGoValues(t *testing.T) {
+	a := agent.Config{Policy: scripted.New(nil), Seed: math.MaxInt64, GenerateTimeout: time.Minute, Sampling: rollout.SamplingParams{TopK: 2}}
+	j := Job{Agent: a, Search: search.Group{Size: 2}, Rewards: []reward.Reward{reward.Env()}, OnError: "zero", Keys: "agent: {max_steps: 2}"}
+	plan, err := j.plan()
+	require.NoError(t, err)
+	require.Equal(t, `{"agent":{"generate_timeout":"1m0s","max_steps":2},"policy":{"kind":"go","name":"*scripted.Policy"},`+
+		`"reward":[{"kind":"go","name":"env","on_error":"zero"}],"sampling":{"temperature":0,"top_k":2},`+
+		`"search":{"kind":"go","name":"group","solved_above":0},"seed":9223372036854775807}`, string(plan.JSON))
+
+	_, err = Job{Keys: "{policy: go, env: calculator}"}.plan()
+	require.ErrorContains(t, err, "it stands for a value in a Go program")
 }

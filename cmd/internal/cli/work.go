@@ -17,6 +17,7 @@ import (
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/policy"
@@ -61,7 +62,7 @@ Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.
 	f.StringArrayVar(&o.Set, "set", nil, "override a key that does not change the training sequences, `a.b=value`; can be repeated")
 	f.StringVar(&o.Dir, "dir", "", "keep replies and the coordinator's files in this `folder`, instead of one in the user's cache")
 	f.StringVar(&o.Name, "name", "", "the `name` of this worker in reports, instead of that of the machine")
-	f.DurationVar(&o.Wait, "wait", job.DefaultOutageWait, "how long to wait for a coordinator that does not answer")
+	f.DurationVar(&o.Wait, "wait", wiring.DefaultOutageWait, "how long to wait for a coordinator that does not answer")
 	f.BoolVar(&o.Access.Unencrypted, "unencrypted", false, "join a queue on another machine without TLS, in a private network")
 	accessFlags(c, &o.Access)
 	watched.addFlags(c)

@@ -69,32 +69,18 @@ func (a Agent) copyTo(c *agent.Config) {
 	c.GenerateTimeout = a.GenerateTimeout
 }
 
-// AgentKeys returns the value that c has for each key in the section agent of a job.
-func AgentKeys(c agent.Config) map[string]any {
-	return map[string]any{
-		"agent.max_steps":           c.MaxSteps,
-		"agent.max_tokens":          c.MaxTokens,
-		"agent.max_reply_tokens":    c.MaxReplyTokens,
-		"agent.max_repeated_tokens": c.MaxRepeatedTokens,
-		"agent.max_rollout_tokens":  c.MaxRolloutTokens,
-		"agent.max_response_tokens": c.MaxResponseTokens,
-		"agent.stop":                c.Stop,
-		"agent.final_answer":        c.FinalAnswer,
-		"agent.final_instruction":   c.FinalInstruction,
-		"agent.max_parse_failures":  c.MaxParseFailures,
-		"agent.max_fold_failures":   c.MaxFoldFailures,
-		"agent.generate_timeout":    c.GenerateTimeout,
-	}
-}
-
-// nonNegativeKeys returns the limits of the agent that must not be negative.
-func (a Agent) nonNegativeKeys() []intKey {
-	return []intKey{
-		{"agent.max_steps", a.MaxSteps},
-		{"agent.max_tokens", a.MaxTokens},
-		{"agent.max_reply_tokens", a.MaxReplyTokens},
-		{"agent.max_rollout_tokens", a.MaxRolloutTokens},
-		{"agent.max_response_tokens", a.MaxResponseTokens},
-		{"agent.max_fold_failures", a.MaxFoldFailures},
-	}
+// takeFrom sets each key whose field of c is not zero.
+func (a *Agent) takeFrom(c agent.Config) {
+	takeIfSet(&a.MaxSteps, c.MaxSteps)
+	takeIfSet(&a.MaxTokens, c.MaxTokens)
+	takeIfSet(&a.MaxReplyTokens, c.MaxReplyTokens)
+	takeIfSet(&a.MaxRepeatedTokens, c.MaxRepeatedTokens)
+	takeIfSet(&a.MaxRolloutTokens, c.MaxRolloutTokens)
+	takeIfSet(&a.MaxResponseTokens, c.MaxResponseTokens)
+	takeIfSet(&a.Stop, c.Stop)
+	takeIfSet(&a.FinalAnswer, c.FinalAnswer)
+	takeIfSet(&a.FinalInstruction, c.FinalInstruction)
+	takeIfSet(&a.MaxParseFailures, c.MaxParseFailures)
+	takeIfSet(&a.MaxFoldFailures, c.MaxFoldFailures)
+	takeIfSet(&a.GenerateTimeout, c.GenerateTimeout)
 }

@@ -8,6 +8,7 @@ import (
 
 	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
+	"focus/internal/batch/wiring"
 	"focus/internal/resume/replies"
 	"focus/rollout"
 	"focus/search"
@@ -30,12 +31,12 @@ type Algorithm struct {
 func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 	c, r := p.Config, p.registry
 	var errSearch, errCredit, errValue error
-	a.Strategy, errSearch = r.Strategies.Build(*d, c.Search)
+	a.Strategy, errSearch = build(p, &r.Strategies, *d, c.Search)
 	if errSearch == nil {
 		a.Strategy, errSearch = methods.AdoptFunc(a.Strategy)
 	}
 	d.Branches = a.Strategy.Inner()
-	a.Estimate, errCredit = r.Estimators.Build(*d, c.Credit)
+	a.Estimate, errCredit = build(p, &r.Estimators, *d, c.Credit)
 	if p.AnyCredit {
 		a.Estimate.Estimate = withTDForLots(a.Estimate.Estimate)
 	}
@@ -46,7 +47,9 @@ func (a *Algorithm) build(p *Plan, d *Deps, methods *method.Job) []error {
 		own.ShareState(a.Estimate.Method)
 	}
 	if c.Value.Given() {
-		a.Values, errValue = r.Values.Build(*d, c.Value)
+		a.Values, errValue = build(p, &r.Values, *d, c.Value)
+	}
+	if c.Value.Given() && !p.isGiven(c.Value) {
 		keys, err := r.Values.JSON(c.Value)
 		a.valueID = c.Value.Kind + string(keys)
 		errValue = cmp.Or(errValue, err)
@@ -87,10 +90,7 @@ func (a *Algorithm) values(log *replies.Log, sources Sources) *batch.Values {
 	case a.Values.python != nil:
 		return &batch.Values{Ask: a.Values.python.Estimate, EveryNode: true}
 	case a.Values.function != nil:
-		ask := func(ctx context.Context, _ batch.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
-			return a.Values.function.Values(ctx, path)
-		}
-		return &batch.Values{Ask: ask, EveryNode: true, ReadsPictures: true}
+		return wiring.Values(a.Values.function)
 	}
 	logged := log.Values(a.valueID, sources.prompt, a.Values.Values)
 	ask := func(ctx context.Context, _ batch.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
@@ -127,12 +127,3 @@ func (a *Algorithm) SearchMemory() method.SearchMemory {
 
 // KeepsState reports whether the search or the estimator keeps a state for each task.
 func (a *Algorithm) KeepsState() bool { return a.CreditKeepsState() || a.SearchMemory().State }
-
-// madeUpStart returns the root of the made-up trees on which a search is tried before the job starts.
-func (a *Algorithm) madeUpStart(from *Source) search.Checkpoint {
-	start := search.Checkpoint{State: rollout.NewState(from.first, []rollout.Message{rollout.User("This is a made-up task.")}, nil, nil)}
-	if a.Values.exists() {
-		start.Estimate = new(0.5)
-	}
-	return start
-}

@@ -111,7 +111,7 @@ func (l *Live) metadata() (dataset.Metadata, error) {
 	if err != nil {
 		return dataset.Metadata{}, fmt.Errorf("write the parameters of estimator %s: %w", p.Config.Credit.Kind, err)
 	}
-	strategy, err := p.registry.Strategies.JSON(p.Config.Search)
+	strategy, err := p.searchKeys()
 	if err != nil {
 		return dataset.Metadata{}, err
 	}

@@ -17,6 +17,7 @@ import (
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/envtest"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -282,12 +283,12 @@ func TestStrategiesWithoutTheirValueModelAreRefused(t *testing.T) {
 	require.NoError(t, err)
 	beam, first, puct := search.DefaultBeam(), search.DefaultBestFirst(), search.DefaultPUCT()
 	for _, s := range []search.Strategy{beam.Strategy(), first.Strategy(), puct.Strategy(), search.Group{Size: 2}.Strategy()} {
-		require.NoError(t, fits(s, e, contexts.AppendOnly{}, false), s.Name)
+		require.NoError(t, wiring.CheckFit(s, e, contexts.AppendOnly{}, false), s.Name)
 	}
 	beam.Rank, first.Rank, puct.Step = search.ByEstimate, search.ByEstimate, 1
 	for _, s := range []search.Strategy{beam.Strategy(), first.Strategy(), puct.Strategy()} {
-		require.ErrorContains(t, fits(s, e, contexts.AppendOnly{}, false), s.Name+" needs a value model")
-		require.NoError(t, fits(s, e, contexts.AppendOnly{}, true), s.Name)
+		require.ErrorContains(t, wiring.CheckFit(s, e, contexts.AppendOnly{}, false), s.Name+" needs a value model")
+		require.NoError(t, wiring.CheckFit(s, e, contexts.AppendOnly{}, true), s.Name)
 	}
 }
 

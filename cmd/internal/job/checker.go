@@ -9,6 +9,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/job/method"
 	contexts "focus/context"
+	"focus/internal/batch/wiring"
 	"focus/internal/turn/opening"
 	"focus/policy"
 )
@@ -23,12 +24,9 @@ type sourceChecker struct {
 
 // checkStrategy refuses a search strategy that does not work with the environment or the context manager of a source,
 // or that needs a value model in a job without one. Some environments know how they can branch only after they have
-// seen a task. It also tells the environment if branches will share its states.
+// seen a task.
 func (ck sourceChecker) checkStrategy(s *Source) error {
-	if can := s.Env.Abilities(); ck.algorithm.Strategy.Inner() && can.Immutable && can.ExpectBranches != nil {
-		can.ExpectBranches()
-	}
-	return s.Plan.Config.Search.Under(fits(ck.algorithm.Strategy, s.Env, s.agent.Context, ck.algorithm.Values.exists()))
+	return s.Plan.Config.Search.Under(wiring.CheckFit(ck.algorithm.Strategy, s.Env, s.agent.Context, ck.algorithm.Values.exists()))
 }
 
 // rehearse renders the first prompt and the prompt of a fold, and asks the value model for one value. So a chat
@@ -63,7 +61,7 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 	if _, err := can.Next(s); err != nil && (!c.Tasks.SkipBadRows || errors.Is(err, policy.ErrNoPictures)) {
 		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
 	}
-	a, isAgent := from.Player.(loop)
+	a, isAgent := from.Player.(wiring.Loop)
 	if m, ok := contexts.As[contexts.Rehearser](from.agent.Context); ok && isAgent {
 		own, err := a.ForTask(&s.Task)
 		if err != nil {

@@ -3,8 +3,6 @@ package job
 import (
 	"errors"
 	"slices"
-
-	"focus/internal/config"
 )
 
 // closers has the functions that close what a job has opened. The zero value is empty.
@@ -15,13 +13,6 @@ func (c *closers) add(end func() error) { c.all = append(c.all, end) }
 
 // addForLast adds a function that is called after all others.
 func (c *closers) addForLast(end func() error) { c.all = slices.Insert(c.all, 0, end) }
-
-// addUnlessBorrowed adds the function that closes what a section has built, unless its kind is [Kind].Borrowed.
-func (c *closers) addUnlessBorrowed(kinds config.Kinds, s config.Section, end func() error) {
-	if !KindOf(kinds, s).Borrowed {
-		c.add(end)
-	}
-}
 
 // close calls all functions, also after one has failed, and joins their errors.
 func (c *closers) close() (err error) {

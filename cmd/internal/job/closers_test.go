@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/env"
 	"focus/internal/config"
 )
 
@@ -28,19 +27,15 @@ func TestClosersRunBackwardsAndGoOnAfterAnError(t *testing.T) {
 	require.Equal(t, []string{"policy", "python", "log"}, closed)
 }
 
-func TestClosersLeaveABorrowedKindOpen(t *testing.T) {
-	r := NewRegistry()
-	build := func(Deps, none) (env.Env, error) { return nil, nil }
-	Register(&r.Envs, Kind{Name: "own"}, build)
-	Register(&r.Envs, Kind{Name: "lent", Borrowed: true}, build)
+func TestAGivenPartIsLeftOpen(t *testing.T) {
+	l := &Live{Plan: &Plan{parts: map[config.Section]any{}}}
 	var closed []string
-	var c closers
-	for _, kind := range []string{"own", "lent"} {
-		c.addUnlessBorrowed(&r.Envs, config.Section{Kind: kind}, func() error {
-			closed = append(closed, kind)
+	for name, section := range map[string]config.Section{"own": {Kind: "own"}, "lent": l.Plan.lend("env", "a part")} {
+		l.closeLater(section, func() error {
+			closed = append(closed, name)
 			return nil
 		})
 	}
-	require.NoError(t, c.close())
+	require.NoError(t, l.Close())
 	require.Equal(t, []string{"own"}, closed)
 }

@@ -55,12 +55,12 @@ func (p *Plan) compareModel(ctx context.Context, dir string) (obstacle string, e
 	}
 	l, d := p.newLive(ctx)
 	defer func() { err = errors.Join(err, l.Close()) }()
-	l.Model.Policy, err = p.registry.Policies.Build(d, p.Config.Policy)
+	l.Model.Policy, err = build(p, &p.registry.Policies, d, p.Config.Policy)
 	if err != nil {
 		return "the policy cannot be opened: " + err.Error(), nil
 	}
 	can := l.Model.Policy.Abilities()
-	l.closers.addUnlessBorrowed(&p.registry.Policies, p.Config.Policy, can.Close)
+	l.closeLater(p.Config.Policy, can.Close)
 	defer l.Model.bind(ctx)()
 	if can.Probe != nil {
 		err = can.Probe(ctx)

@@ -7,10 +7,10 @@ import (
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/env/python"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
-	"focus/internal/host/concurrency"
 	"focus/rollout"
 )
 
@@ -161,14 +161,6 @@ type Output struct {
 // SizeLimit returns MaxMiB in bytes.
 func (o Output) SizeLimit() rundir.SizeLimit { return min(rundir.SizeLimit(o.MaxMiB), 1<<40) << 20 }
 
-// Defaults of a zero Config.
-const (
-	DefaultConcurrency = concurrency.Default
-	DefaultRetries     = 2
-	DefaultDrain       = 15 * time.Second
-	DefaultOutageWait  = 15 * time.Minute
-)
-
 // The kinds that stand for an absent section. This package knows no other kind by its name.
 const (
 	noEnv        = "reply"
@@ -197,11 +189,11 @@ func (p *Plan) fill() {
 	if c.Parser.Given() {
 		c.Parser = c.Parser.Or("parser", autoParser)
 	}
-	c.Run.Concurrency = cmp.Or(c.Run.Concurrency, DefaultConcurrency)
-	c.Run.Retries = cmp.Or(c.Run.Retries, DefaultRetries)
+	c.Run.Concurrency = cmp.Or(c.Run.Concurrency, wiring.DefaultConcurrency)
+	c.Run.Retries = cmp.Or(c.Run.Retries, wiring.DefaultRetries)
 	c.Run.GiveUpAfter = cmp.Or(c.Run.GiveUpAfter, 2*c.Run.Concurrency)
-	c.Run.Drain = cmp.Or(c.Run.Drain, DefaultDrain)
-	c.Run.OutageWait = cmp.Or(c.Run.OutageWait, DefaultOutageWait)
+	c.Run.Drain = cmp.Or(c.Run.Drain, wiring.DefaultDrain)
+	c.Run.OutageWait = cmp.Or(c.Run.OutageWait, wiring.DefaultOutageWait)
 	c.Name = cmp.Or(c.Name, "run")
 	c.Output.Dir = cmp.Or(c.Output.Dir, "runs/"+c.Name)
 }

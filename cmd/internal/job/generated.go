@@ -3,6 +3,7 @@ package job
 import (
 	"context"
 
+	"focus/internal/batch/wiring"
 	"focus/rollout"
 )
 
@@ -22,7 +23,7 @@ type generated struct {
 // see whether any task declares tools.
 func generate(ctx context.Context, count int, task func(i int) rollout.Task) (TaskSet, error) {
 	g := &generated{count: count, task: task}
-	g.fingerprint = hashOf(func(yield func(rollout.Task) bool) {
+	g.fingerprint = wiring.HashOf(func(yield func(rollout.Task) bool) {
 		for i := 0; i < count && ctx.Err() == nil; i++ {
 			t := task(i)
 			g.hasTools = g.hasTools || len(t.Tools) > 0

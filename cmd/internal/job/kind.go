@@ -42,9 +42,6 @@ type Kind struct {
 	ReadsEpisode bool
 	// Embedded says that a policy computes in this process.
 	Embedded bool
-	// Borrowed says that the kind stands for a Go value of the program that runs the job. The job does not close that
-	// value, and the keys of the job do not describe it.
-	Borrowed bool
 
 	// Service says that an environment or a policy is a server that the user runs.
 	Service bool
@@ -160,12 +157,12 @@ func (p *Plan) envNeeds(ctx context.Context) (Needs, error) {
 		return *known, nil
 	}
 	l, d := p.newLive(ctx)
-	e, err := p.registry.Envs.Build(d, p.Config.Env)
+	e, err := build(p, &p.registry.Envs, d, p.Config.Env)
 	if err != nil {
 		return Needs{}, errors.Join(err, l.Close())
 	}
 	can := e.Abilities()
-	l.closers.addUnlessBorrowed(&p.registry.Envs, p.Config.Env, can.Close)
+	l.closeLater(p.Config.Env, can.Close)
 	return needsOfEnv(can), l.Close()
 }
 
@@ -176,7 +173,7 @@ func (p *Plan) rewardNeeds(ctx context.Context, section config.Section) (Needs, 
 	}
 	l, d := p.newLive(ctx)
 	d.Program = p.program()
-	r, err := p.registry.Rewards.Build(d, section)
+	r, err := build(p, &p.registry.Rewards, d, section)
 	if err != nil {
 		return Needs{}, errors.Join(err, l.Close())
 	}

@@ -9,6 +9,7 @@ import (
 	"focus/cmd/internal/job/method"
 	contexts "focus/context"
 	"focus/internal/batch/tally"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )
@@ -56,7 +57,7 @@ func (s *Source) cutAdvice(t *tally.Tally) string {
 	}
 	limits := s.needs.limit(s.Plan.Config.Agent)
 	isOpenEnded := limits.MaxTokens == 0 && limits.MaxReplyTokens == 0
-	if a, isLoop := s.Player.(loop); isLoop {
+	if a, isLoop := s.Player.(wiring.Loop); isLoop {
 		limits.MaxTokens, limits.MaxSteps = a.MaxReplyTokens(), a.MaxSteps()
 		isOpenEnded = !a.ChoosesReplyLimit()
 	}

@@ -14,6 +14,7 @@ import (
 	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
 	"focus/internal/batch/tally"
+	"focus/internal/batch/wiring"
 	"focus/internal/client/child"
 	"focus/internal/config"
 	"focus/internal/fault/blame"
@@ -175,7 +176,7 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	}
 	l.Sources.warnOfUnusedDownloads(p)
 	l.Parser = cmp.Or(l.Parser, c.Parser.Kind)
-	return l, c.Search.Under(scorable(l.Algorithm.Strategy, l.Model.Can, c.Sampling.params()))
+	return l, c.Search.Under(wiring.CheckScorable(l.Algorithm.Strategy, l.Model.Can, c.Sampling.params()))
 }
 
 // buildKinds builds the parts of the job that use no file or server, and reports the problems of all of them. It notes
@@ -191,11 +192,11 @@ func (l *Live) buildKinds(d *Deps) error {
 
 func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
 	p := l.Plan
-	l.Model.Policy, err = p.registry.Policies.Build(d, p.Config.Policy)
+	l.Model.Policy, err = build(p, &p.registry.Policies, d, p.Config.Policy)
 	if err != nil {
 		return err
 	}
-	l.closers.addUnlessBorrowed(&p.registry.Policies, p.Config.Policy, l.Model.Policy.Abilities().Close)
+	l.closeLater(p.Config.Policy, l.Model.Policy.Abilities().Close)
 	// The context length and the abilities of a server are only known after the probe.
 	return p.Config.Policy.Under(p.Mode.probe(ctx, l))
 }
@@ -245,7 +246,6 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) batch.Config {
 		c.IsCallerStopped = func() bool { return child.IsStopped(os.Getppid()) }
 	}
 	for _, s := range l.Sources {
-		s.Sandboxed = s.Env.Abilities().Terminal != nil
 		c.Sources[s.Plan.Source] = &s.Source
 	}
 	return c

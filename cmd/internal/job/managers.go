@@ -10,6 +10,7 @@ import (
 	"focus/cmd/internal/job/method"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/foldnotes"
@@ -67,7 +68,7 @@ func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 	managers := make([]contexts.Manager, len(p.Config.Context))
 	errs := make([]error, len(managers))
 	for i, s := range p.Config.Context {
-		managers[i], errs[i] = p.registry.Managers.Build(d, s)
+		managers[i], errs[i] = build(p, &p.registry.Managers, d, s)
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -101,14 +102,11 @@ func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollou
 	if err := method.CheckBranchPoints(manager); err != nil {
 		return nil, p.Config.underContext(err)
 	}
-	points, chosen := contexts.BranchPointsOf(manager)
-	switch {
-	case chosen:
-		return points, nil
-	case written == "" && s.Inner():
-		return rollout.EveryDecision{}, nil
+	// With `branch_points: manager`, the job asks for the rule of the manager, also if that is its default.
+	if _, chosen := contexts.BranchPointsOf(manager); written != "" && !chosen {
+		return nil, nil
 	}
-	return nil, nil
+	return wiring.BranchPoints(s, manager), nil
 }
 
 // warnOfUncalled warns of each context manager in Go whose method Compact the agent would never call.

@@ -7,6 +7,7 @@ import (
 
 	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/batch/wiring"
 	"focus/policy/tinylm"
 	"focus/rollout"
 )
@@ -39,7 +40,7 @@ func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMe
 	}
 	l.closers.add(model.Close)
 	s.agent.Policy = model
-	a, err := newLoop(s.agent)
+	a, err := wiring.NewLoop(s.agent)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/text/lazyregexp"
 	"focus/internal/turn/scoring"
@@ -37,12 +38,13 @@ func (p *Plan) sameOnError(dir string, old rundir.File) error {
 	return fmt.Errorf("resume %s: the run is complete, and %s. Start a new run with --reuse %[1]s --out NEW_FOLDER", dir, strings.Join(changed, "; "))
 }
 
-// dropper is an environment whose package lets it leave single rollouts without a reward on purpose.
-type dropper interface{ DropsRollouts() bool }
-
 // readEnvOnError tells the engine what to do if the source's environment breaks. A built-in environment has no such key.
 func (s *Source) readEnvOnError() {
 	section := s.Plan.Config.Env
+	if s.Plan.isGiven(section) {
+		s.Plan.given.DescribeEnv(&s.Source)
+		return
+	}
 	if s.Plan.registry.Envs.Key(section, "on_error") == nil {
 		return
 	}
@@ -52,9 +54,7 @@ func (s *Source) readEnvOnError() {
 	}
 	s.EnvScores = s.inPython() && !s.Env.Abilities().Unscored
 	s.EnvInGo = !s.inPython() && !KindOf(&s.Plan.registry.Envs, section).Service
-	if d, ok := s.Env.(dropper); ok {
-		s.EnvDrops = d.DropsRollouts()
-	}
+	s.EnvDrops = wiring.DropsRollouts(s.Env)
 }
 
 // withOnError returns a reward that knows its place in the job. The reward `env` follows the environment's on_error,

@@ -5,9 +5,6 @@ import (
 	"fmt"
 
 	"focus/cmd/internal/job/method"
-	"focus/internal/turn/giventext"
-	"focus/search"
-	"focus/search/credit"
 )
 
 // fitSearchToRewards handles a search that the user has written as one function, together with a reward that may
@@ -48,35 +45,5 @@ func (ck sourceChecker) checkOwnSearch(ctx context.Context, from *Source) (state
 	if own == nil {
 		return "", nil
 	}
-	s, err := search.New(search.NewTree("", from.first), ck.algorithm.Strategy, search.Config{Bound: from.Bound, SparesAll: true})
-	if err != nil {
-		return "", err
-	}
-	state, err = own.Rehearse(ctx, from.Player, s, ck.algorithm.madeUpStart(from))
-	if err != nil {
-		return "", err
-	}
-	for n := range s.Tree().Nodes() {
-		if h := n.Expansion.Hint; h != nil && h.Begin != "" && !ck.model.Can.ExactTokens {
-			return "", fmt.Errorf("t.expand: begin: %w", giventext.ErrNoTokenIDs)
-		}
-	}
-	if err := ck.algorithm.checkLots(s.Tree()); err != nil {
-		return "", err
-	}
-	return state, checkNotStarved(s)
-}
-
-// checkLots returns an error if a search has drawn a lot in a made-up tree, and the job's estimator refuses lots. A
-// search that draws them only on real turns gets the same error with its first such group.
-func (a *Algorithm) checkLots(madeUp *search.Tree) error {
-	for n := range madeUp.Nodes() {
-		if n.Chance() != 0 {
-			_, err := a.Estimate.Estimate(credit.Tree{Nodes: []credit.Node{
-				{Parent: credit.NoParent}, {Turns: 1}, {Parent: 1, Turns: 1, Chance: n.Chance(), Reward: new(1.0)},
-			}})
-			return err
-		}
-	}
-	return nil
+	return ck.algorithm.trial(from).Rehearse(ctx, ck.model.Can, ck.algorithm.Estimate.Estimate, own.JudgeRehearsal)
 }

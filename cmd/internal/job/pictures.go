@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"focus/agent/batch"
-	"focus/cmd/internal/program/picturecheck"
 	"focus/dataset"
 	"focus/internal/turn/content"
 	"focus/internal/turn/picture"
@@ -43,17 +42,6 @@ func (ck sourceChecker) checkPictures(ctx context.Context, s *Source) error {
 		return nil // only this row may be bad, and the job reports or skips it later
 	}
 	return c.Teacher.Under(s.Teacher.CheckPictures(p.Tokens))
-}
-
-// offerPictures gives the environment a function with which it can ask whether the policy takes images.
-func (s *Source) offerPictures(ctx context.Context, can policy.Abilities) error {
-	use := s.Env.Abilities().UsePictures
-	if use == nil {
-		return nil
-	}
-	var check picturecheck.Check
-	ask := func(ctx context.Context) error { return check.Ask(ctx, &can) }
-	return s.Plan.Config.Env.Under(use(ctx, ask))
 }
 
 // Expansions has the token ids that stand for an image in a prompt, by the width and height of the image.

@@ -69,6 +69,10 @@ type Plan struct {
 	// openedNeeds is what the environment and the rewards of this source ask of the job. It is nil until they are open.
 	openedNeeds *Needs
 
+	// given has the values that a Go program has given, and parts has those of them for which a section stands.
+	given Given
+	parts map[config.Section]any
+
 	registry *Registry
 	secrets  secret.Found
 	file     string
@@ -96,7 +100,8 @@ func Load(r *Registry, file string, set []string) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parse(r, name, filepath.Dir(name), text, set)
+	p := &Plan{registry: r, file: name}
+	return p.parse(filepath.Dir(name), text, set)
 }
 
 // Read returns the text of a job file, and the name by which errors refer to it. The file [os.DevNull] stands for an
@@ -114,7 +119,8 @@ func Read(file string) (name string, text []byte, err error) {
 
 // Parse reads a job from a text, and applies overrides as [Load] does. Errors begin with name.
 func Parse(r *Registry, name string, text []byte, set []string) (*Plan, error) {
-	return parse(r, name, ".", text, set)
+	p := &Plan{registry: r, file: name}
+	return p.parse(".", text, set)
 }
 
 // document parses the text of a job, and applies the overrides to it.
@@ -132,16 +138,21 @@ func (r *Registry) document(name string, text []byte, set []string) (*config.Doc
 	return doc, doc.CheckSwitches()
 }
 
-func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, error) {
-	doc, err := r.document(name, text, set)
+// parse completes a plan that has only its registry, its name and its given values. dir is the folder of the job file.
+func (p *Plan) parse(dir string, text []byte, set []string) (*Plan, error) {
+	doc, err := p.registry.document(p.file, text, set)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
-	ambiguous := r.findBeside(doc, dir)
+	p.Mode = Batch{}
+	p.Workers = thisProcess{}
+	ambiguous := p.registry.findBeside(doc, dir)
 	misread := doc.Misread("policy.path") // the replies of the policy scripted
 	if err := doc.Decode(&p.Config); err != nil {
 		return nil, err
+	}
+	if err := p.takeGiven(doc); err != nil {
+		return nil, doc.Named(err)
 	}
 	p.Warnings = notice.New(p.Config.Warnings)
 	p.Warnings.WarnEach(notice.AmbiguousPath, ambiguous...)
@@ -164,6 +175,10 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	if err != nil {
 		return nil, err
 	}
+	p.JSON, err = p.given.AddTo(p.JSON)
+	if err != nil {
+		return nil, err
+	}
 	p.JSON, p.secrets = secret.Redact(p.JSON)
 	p.written = p.JSON
 	return p, nil
@@ -171,7 +186,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 
 // SolvedAbove returns the reward above which a rollout of the job is a success.
 func (p *Plan) SolvedAbove() (float64, error) {
-	keys, err := p.registry.Strategies.JSON(p.Config.Search)
+	keys, err := p.searchKeys()
 	return dataset.Metadata{StrategyParams: keys}.SolvedAbove(), err
 }
 
@@ -182,32 +197,29 @@ func (p *Plan) Sampling() rollout.SamplingParams { return p.Config.Sampling.para
 func (p *Plan) checkSections() error {
 	c, r := p.Config, p.registry
 	var errs []error
-	if c.Env.Given() {
-		errs = append(errs, r.Envs.Check(c.Env))
+	type checker interface{ Check(config.Section) error }
+	check := func(kinds checker, sections ...config.Section) {
+		for _, s := range sections {
+			if !p.isGiven(s) {
+				errs = append(errs, kinds.Check(s))
+			}
+		}
 	}
-	if c.Policy.Given() {
-		errs = append(errs, r.Policies.Check(c.Policy))
+	checkIfWritten := func(kinds checker, s config.Section) {
+		if s.Given() {
+			check(kinds, s)
+		}
 	}
-	if c.Teacher.Given() {
-		errs = append(errs, r.teachers.Check(c.Teacher))
-	}
-	if c.Parser.Given() {
-		errs = append(errs, r.Parsers.Check(c.Parser))
-	}
-	if c.Value.Given() {
-		errs = append(errs, r.Values.Check(c.Value))
-	}
-	for _, s := range c.Reward {
-		errs = append(errs, r.Rewards.Check(s))
-	}
-	for _, s := range c.Context {
-		errs = append(errs, r.Managers.Check(s))
-	}
-	errs = append(errs,
-		r.Players.Check(c.Player.Or("player", agentLoop)),
-		r.Strategies.Check(c.Search),
-		r.Estimators.Check(c.Credit),
-	)
+	checkIfWritten(&r.Envs, c.Env)
+	checkIfWritten(&r.Policies, c.Policy)
+	checkIfWritten(&r.teachers, c.Teacher)
+	checkIfWritten(&r.Parsers, c.Parser)
+	checkIfWritten(&r.Values, c.Value)
+	check(&r.Rewards, c.Reward...)
+	check(&r.Managers, c.Context...)
+	check(&r.Players, c.Player.Or("player", agentLoop))
+	check(&r.Strategies, c.Search)
+	check(&r.Estimators, c.Credit)
 	return config.Join(errs...)
 }
 

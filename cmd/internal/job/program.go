@@ -118,7 +118,7 @@ func (p *Plan) checkProgram() error {
 	if c.Agent.MaxFoldFailures != 0 && c.ContextKinds() == wholeContext {
 		errs = append(errs, errors.New("agent.max_fold_failures: counts only the folds of `context`, and not those that a program makes itself: remove it"))
 	}
-	if c.Value.Given() && !KindOf(&p.registry.Values, c.Value).ReadsEpisode {
+	if c.Value.Given() && !p.isGiven(c.Value) && !KindOf(&p.registry.Values, c.Value).ReadsEpisode {
 		errs = append(errs, errors.New("value: cannot be used with a program, whose next prompt is not known: remove it"))
 	}
 	return errors.Join(errs...)

@@ -12,6 +12,7 @@ import (
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/batch/shaping"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
@@ -165,7 +166,7 @@ func NewRegistry() *Registry {
 	r.Estimators.What = "advantage estimator"
 	r.Values.What = "value model"
 	r.Players.What = "player"
-	config.Register(&r.Players, agentLoop, "the agent loop of focus", func(d Deps, _ struct{}) (batch.Player, error) { return newLoop(*d.Agent) })
+	config.Register(&r.Players, agentLoop, "the agent loop of focus", func(d Deps, _ struct{}) (batch.Player, error) { return wiring.NewLoop(*d.Agent) })
 	r.Rewards.What = "reward"
 	r.Rewards.Files = map[string]string{".py": "python"}
 	r.Strategies.Files = r.Rewards.Files

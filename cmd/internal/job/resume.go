@@ -3,12 +3,9 @@ package job
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
-	"iter"
 	"maps"
 	"path/filepath"
 	"strings"
@@ -18,7 +15,6 @@ import (
 	"focus/dataset/taskfile"
 	"focus/internal/config"
 	"focus/internal/resume/replies"
-	"focus/rollout"
 )
 
 // MayChange reports whether a key may have another value when the run is resumed. The dataset may
@@ -224,18 +220,6 @@ func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error 
 		fix += ", or set tasks.ignore_media: true if the run has used them without their images"
 	}
 	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. %s", dir, from, how, fix)
-}
-
-// hashOf returns the SHA-256 of the ids, seeds, ground truths, metadata and rows of the tasks.
-func hashOf(tasks iter.Seq[rollout.Task]) string {
-	h := sha256.New()
-	for t := range tasks {
-		_, _ = fmt.Fprintf(h, "%q %d %d %d %d\n", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(t.Row)) // writing to a hash never fails
-		for _, b := range [][]byte{t.Truth, t.Meta, t.Row} {
-			h.Write(b)
-		}
-	}
-	return hex.EncodeToString(h.Sum(nil))
 }
 
 // Code returns the SHA-256 of the user's files that the job runs, by their paths.

@@ -108,7 +108,7 @@ func (r *reused) compare(l *Live) error {
 	if slices.ContainsFunc(l.Sources, func(s *Source) bool { return s.Plan.Config.Tasks.Start.On() }) {
 		r.news = append(r.news, "the starts of tasks depend on rewards")
 	}
-	if l.Plan.borrowedShapesRequests() {
+	if l.Plan.givenShapesRequests() {
 		r.news = append(r.news, "Go values cannot be compared with those of the old run")
 	}
 	for _, file := range l.methods.ChangedSince(r.run.Code) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"focus/dataset/taskfile"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/blame"
 	"focus/internal/sandbox"
 	"focus/internal/turn/content"
@@ -180,8 +181,8 @@ func (s *Source) checkLength(ctx context.Context, t rollout.Task) error {
 
 // toolsAfterReset returns the tools of a task's first turn, if its environment names others than the usual ones.
 func (s *Source) toolsAfterReset(ctx context.Context, t rollout.Task) (tools []rollout.ToolSchema, differ bool) {
-	a, isAgent := s.Player.(loop)
-	if !isAgent || !a.can.ToolsVary && !s.inPython() || s.checkPrompt(t, nil) != nil {
+	a, isAgent := s.Player.(wiring.Loop)
+	if !isAgent || !s.Env.Abilities().ToolsVary && !s.inPython() || s.checkPrompt(t, nil) != nil {
 		return nil, false
 	}
 	start, err := s.Env.Reset(ctx, t)

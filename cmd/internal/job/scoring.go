@@ -13,8 +13,7 @@ func ValueInPython(v *method.Value) ValueModel {
 	return ValueModel{python: v, Try: func(ctx context.Context, s rollout.State) error { return v.Rehearse(ctx, s.Seed) }}
 }
 
-// ValueInGo returns the value model of a Go function. Its values are not logged, because nothing can tell whether a
-// later run has the same function.
+// ValueInGo returns the value model of a Go function.
 func ValueInGo(f value.Func) ValueModel { return ValueModel{function: f, ReadsPictures: true} }
 
 func (m ValueModel) exists() bool { return m.Values != nil || m.valuesEveryNode() }

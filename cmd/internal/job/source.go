@@ -18,6 +18,7 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/batch/teacher"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/fault/throttle"
 	"focus/rollout"
@@ -72,10 +73,10 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	d.TasksWanted = p.tasksWanted()
 	d.Starts = c.Tasks.Start.On()
 	var errEnv, errParser error
-	s.Env, errEnv = r.Envs.Build(d, c.Env)
+	s.Env, errEnv = build(p, &r.Envs, d, c.Env)
 	if errEnv == nil {
 		can := s.Env.Abilities()
-		l.closers.addUnlessBorrowed(&r.Envs, c.Env, can.Close)
+		l.closeLater(c.Env, can.Close)
 		s.needs = needsOfEnv(can)
 	}
 	points, errPoints := p.branchPoints(l.Algorithm.Strategy, manager)
@@ -86,7 +87,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	}
 	c.Agent.copyTo(&s.agent)
 	if c.Parser.Given() {
-		s.agent.Parser, errParser = r.Parsers.Build(d, c.Parser)
+		s.agent.Parser, errParser = build(p, &r.Parsers, d, c.Parser)
 	}
 	l.Sources = append(l.Sources, s)
 	return errors.Join(errEnv, errContext, errPoints, errParser)
@@ -106,13 +107,7 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	}
 	s.needs.WritesPrompt = s.Env.Abilities().WritesPrompt
 	s.Plan.openedNeeds = &s.needs
-	// These limits stay 0 unless the job, the environment or a reward sets them, so that a user's player can have
-	// defaults of its own.
-	s.agent.MaxSteps = cmp.Or(c.Agent.MaxSteps, s.needs.MaxSteps)
-	s.agent.MaxTokens = cmp.Or(c.Agent.MaxTokens, s.needs.MaxTokens)
-	if cut, _ := contexts.SegmentationOf(s.agent.Context); c.Agent.MaxTokens == 0 && s.needs.MaxTokens > 0 {
-		s.agent.MaxTokens = max(s.needs.MaxTokens, cut.Tokens) // a default does not shorten a segment
-	}
+	wiring.FillLimits(&s.agent, s.needs.MaxSteps, s.needs.MaxTokens)
 	s.Tasks, err = s.Plan.Mode.tasks(s.downloads.begin(ctx), s.Plan, s.Env)
 	if err != nil {
 		return err
@@ -143,10 +138,8 @@ func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
 func (l *Live) openRewards(from *Source, d Deps) error {
 	p, c := from.Plan, from.Plan.Config
 	from.Single = p.singleReply()
-	from.Manager = traceOf(from.agent.Context)
-	can := from.Env.Abilities()
-	from.HasTools = len(can.Tools) > 0 || can.ToolsVary
-	from.MultiTurn = from.HasTools || can.Moves && !can.OneMove
+	from.Manager = wiring.TraceOf(from.agent.Context)
+	wiring.DescribeSource(&from.Source, from.Env.Abilities())
 	// A program may return the reward itself.
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
 		return p.missingReward()
@@ -155,7 +148,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	d.EnvInPython = from.inPython()
 	from.readEnvOnError()
 	for _, s := range c.Reward {
-		r, err := p.registry.Rewards.Build(d, s)
+		r, err := build(p, &p.registry.Rewards, d, s)
 		if err != nil {
 			return err
 		}
@@ -205,11 +198,15 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 		return err
 	}
 	s.agent.Policy = l.Model.Policy
-	can := s.Env.Abilities()
-	s.agent.RowTools = can.RowTools && (can.ToolsVary || s.Tasks.HasTools())
-	s.fallBackToText()
-	if err := s.offerPictures(ctx, l.Model.Can); err != nil {
-		return err
+	s.agent.RowTools = wiring.ShowsRowTools(s.Env.Abilities(), s.Tasks.HasTools())
+	// Another player may read the replies in its own way.
+	if c.usesLoop() {
+		if notice := wiring.FallBackToText(s.agent); notice != "" {
+			_, _ = fmt.Fprintln(s.Plan.progress(), notice) // the job goes on if this line cannot be printed
+		}
+	}
+	if err := wiring.OfferPictures(ctx, s.Env, l.Model.Can); err != nil {
+		return c.Env.Under(err)
 	}
 	if err := l.checker.fitsProgram(s); err != nil {
 		return c.Player.Under(err)
@@ -222,7 +219,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 			return c.underContext(bad.Err)
 		}
 	} else {
-		s.Player, err = newLoop(s.agent) // the errors of the agent loop are about other keys than `player`
+		s.Player, err = wiring.NewLoop(s.agent) // the errors of the agent loop are about other keys than `player`
 	}
 	if err != nil {
 		return err
@@ -232,7 +229,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	if err := l.checker.checkGivenTurns(s); err != nil {
 		return err
 	}
-	if err := l.checker.affords(s); err != nil {
+	if err := l.Algorithm.trial(s).CheckBudget(); err != nil {
 		return c.Search.Under(err)
 	}
 	madeUpState, err := l.checker.checkOwnSearch(ctx, s)

@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/job/starts"
 	"focus/dataset/taskfile"
 	"focus/env"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/opening"
@@ -170,7 +171,7 @@ type taskList []rollout.Task
 
 func (l taskList) Len() int                         { return len(l) }
 func (l taskList) Task(i int) (rollout.Task, error) { return l[i], nil }
-func (l taskList) Fingerprint() string              { return hashOf(slices.Values(l)) }
+func (l taskList) Fingerprint() string              { return wiring.HashOf(slices.Values(l)) }
 func (l taskList) HasTools() bool {
 	return slices.ContainsFunc(l, func(t rollout.Task) bool { return len(t.Tools) > 0 })
 }
@@ -224,29 +225,21 @@ func (p *Plan) tasksWanted() int {
 func (p *Plan) madeTasks(ctx context.Context, environment env.Env) ([]rollout.Task, error) {
 	t := p.Config.Tasks
 	can := environment.Abilities()
-	if can.List != nil {
-		rows, err := can.List(ctx, p.Config.Seed, t.Offset, t.Count)
-		if err == nil && len(rows) == 0 {
-			err = errors.New("it has no tasks from tasks.offset on")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("list the tasks of the environment %s: %w", p.Config.Env.Kind, err)
-		}
-		rows = slices.Clone(rows)
-		for i, row := range rows {
-			rows[i] = t.withSystem(can, row)
-		}
-		return rows, nil
-	}
-	if can.Task == nil {
+	if can.List == nil && can.Task == nil {
 		return nil, fmt.Errorf("tasks.path: is missing: the environment %q does not make tasks, so they must come from a file", p.Config.Env.Kind)
 	}
-	if t.Count < 1 {
+	if can.List == nil && t.Count < 1 {
 		return nil, fmt.Errorf("tasks.count: is missing: set how many tasks the environment %s makes, or name a dataset with tasks.path", p.Config.Env.Kind)
 	}
-	out := make([]rollout.Task, t.Count)
-	for i := range out {
-		out[i] = t.withSystem(can, can.Task(p.Config.Seed, t.Offset+i))
+	rows, err := wiring.MakeTasks(ctx, can, p.Config.Seed, t.Offset, t.Count)
+	if err == nil && len(rows) == 0 {
+		err = errors.New("it has no tasks from tasks.offset on")
 	}
-	return out, nil
+	if err != nil {
+		return nil, fmt.Errorf("list the tasks of the environment %s: %w", p.Config.Env.Kind, err)
+	}
+	for i, row := range rows {
+		rows[i] = t.withSystem(can, row)
+	}
+	return rows, nil
 }

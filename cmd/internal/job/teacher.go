@@ -50,7 +50,7 @@ func (p *Plan) teacherKeys() (k teacher.Keys) {
 
 // distills reports whether the advantage estimator of the job uses the logprobs of a teacher.
 func (p *Plan) distills() bool {
-	e, err := p.registry.Estimators.Build(Deps{}, p.Config.Credit)
+	e, err := build(p, &p.registry.Estimators, Deps{}, p.Config.Credit)
 	return err == nil && e.distill.Weight != 0
 }
 

@@ -7,7 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/internal/turn/repetition"
+	"focus/agent"
+	"focus/internal/batch/wiring"
 )
 
 // These are the largest values of run.concurrency and of the number of tasks. A larger value is taken for a typing
@@ -42,16 +43,9 @@ func (c Config) Validate() error {
 	if c.Run.Drain < 0 {
 		errs = append(errs, fmt.Errorf("run.drain: %s is less than 0; to stop at once, use 1ms", c.Run.Drain))
 	}
-	if c.Agent.GenerateTimeout < 0 {
-		errs = append(errs, fmt.Errorf("agent.generate_timeout: %s is less than 0", c.Agent.GenerateTimeout))
-	}
-	if slices.Contains(c.Agent.Stop, "") {
-		errs = append(errs, errors.New("agent.stop: a stop string is empty; remove it"))
-	}
-	if n := c.Agent.MaxRepeatedTokens; n != 0 && n < repetition.Least {
-		errs = append(errs, fmt.Errorf("agent.max_repeated_tokens: %d is less than %d. It counts tokens, not repetitions: try %d", n, repetition.Least, repetition.Advised))
-	}
-	errs = append(errs, c.Sampling.check())
+	var limits agent.Config
+	c.Agent.copyTo(&limits)
+	errs = append(errs, wiring.CheckLimits(limits), wiring.CheckSampling(c.Sampling.params()))
 	return errors.Join(errs...)
 }
 
@@ -77,7 +71,7 @@ func (c Config) checkNotNegative() error {
 		{"output.max_mib", c.Output.MaxMiB},
 	}
 	var errs []error
-	for _, n := range slices.Concat(tasks, c.Agent.nonNegativeKeys(), runAndOutput) {
+	for _, n := range slices.Concat(tasks, runAndOutput) {
 		if n.value < 0 {
 			errs = append(errs, fmt.Errorf("%s: %d is less than 0", n.key, n.value))
 		}
@@ -103,28 +97,6 @@ func (c Config) checkNotTooLarge() error {
 	}
 	if c.Tasks.Count > maxTasks {
 		errs = append(errs, fmt.Errorf("tasks.count: %d is more than %d: split the job", c.Tasks.Count, maxTasks))
-	}
-	return errors.Join(errs...)
-}
-
-// check reports the sampling parameters that are out of range. The comparisons are negated so that they refuse NaN too.
-func (s Sampling) check() error {
-	var errs []error
-	p := s.params()
-	if !(p.Temperature >= 0 && p.Temperature <= 2) {
-		errs = append(errs, fmt.Errorf("sampling.temperature: %v must be from 0 to 2", p.Temperature))
-	}
-	if p.Temperature > 0 && p.Temperature < 0.01 {
-		errs = append(errs, fmt.Errorf("sampling.temperature: vLLM would use 0.01 instead of %v: use 0, or at least 0.01", p.Temperature))
-	}
-	if !(p.TopP > 0 && p.TopP <= 1) {
-		errs = append(errs, fmt.Errorf("sampling.top_p: %v must be above 0 and at most 1", p.TopP))
-	}
-	if s.TopK < 0 {
-		errs = append(errs, fmt.Errorf("sampling.top_k: %d is less than 0; to keep all tokens, write 0", s.TopK))
-	}
-	if !(p.MinP >= 0 && p.MinP <= 1) {
-		errs = append(errs, fmt.Errorf("sampling.min_p: %v must be from 0 to 1", p.MinP))
 	}
 	return errors.Join(errs...)
 }

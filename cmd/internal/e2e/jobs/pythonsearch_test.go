@@ -18,6 +18,7 @@ import (
 	"focus/cmd/internal/job/method"
 	"focus/dataset"
 	"focus/env/python"
+	"focus/internal/batch/wiring"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -333,7 +334,8 @@ func TestPythonSearchNamesItsMistakes(t *testing.T) {
 		require.NoError(t, err)
 		tree, err := search.New(search.NewTree("", rollout.Task{}), own.Strategy(), search.Config{})
 		require.NoError(t, err)
-		_, err = own.Rehearse(t.Context(), nil, tree, search.Checkpoint{})
+		_, err = wiring.RehearseSearch(t.Context(), nil, tree, search.Checkpoint{})
+		err = own.JudgeRehearsal(err)
 		require.Regexp(t, "(?s)"+c.want, fmt.Sprint(err, warned.String()), c.code)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"focus/cmd/internal/job/method"
 	"focus/internal/batch/rewind"
 	"focus/internal/batch/shaping"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/config/defaults"
 	"focus/search/credit"
@@ -31,19 +32,19 @@ func RegisterMethod[M credit.Method](r *job.Registry, kind, doc string, defaults
 
 // registerCredit adds the estimators that come with focus.
 func registerCredit(r *job.Registry) {
-	registerBase(r, "grpo", "reward minus the mean of the group, divided by its standard deviation (GRPO)", credit.BaseGRPO)
-	registerBase(r, "drgrpo", "reward minus the mean of the group (Dr. GRPO)", credit.BaseDrGRPO)
-	registerBase(r, "rloo", "reward minus the mean of the other rollouts of the group (RLOO)", credit.BaseRLOO)
+	registerBase(r, "grpo", "reward minus the mean of the group, divided by its standard deviation (GRPO)")
+	registerBase(r, "drgrpo", "reward minus the mean of the group (Dr. GRPO)")
+	registerBase(r, "rloo", "reward minus the mean of the other rollouts of the group (RLOO)")
 	job.RegisterDefaults(&r.Estimators, criticKind, criticConfig{credit.DefaultOptions()}, critic)
-	RegisterMethod(r, "broadcast", "every edge of a rollout gets the advantage of the whole rollout", credit.Broadcast{Base: credit.BaseGRPO})
-	RegisterMethod(r, "redistribute", "an edge gets the mean advantage of the rollouts through it", credit.Redistribute{Base: credit.BaseGRPO})
-	RegisterMethod(r, "tree-grpo", "compares a rollout with those of its subtree and with all of its task (Tree-GRPO)", credit.TreeGRPO{Form: credit.TreeGRPOSum})
-	RegisterMethod(r, "subgroup", "compares a rollout with the others below each of its ancestors (TreePO)", credit.Subgroup{Form: credit.SubgroupAvg})
-	RegisterMethod(r, "td", "the value at the end of an edge minus the value at its start (SPO, VinePPO)", credit.TD{Form: credit.TDLOO})
-	RegisterMethod(r, "pairs", "compares a branch with its twin and with the other pairs; unbiased", credit.Pairs{})
-	RegisterMethod(r, "gae", "generalised advantage estimation along each rollout", credit.GAE{Lambda: 0.95})
-	RegisterMethod(r, "treerl", "compares the value of a node with those of the root and of its parent (TreeRL)", credit.TreeRL{})
-	RegisterMethod(r, "shrunk", "td, with the value of a node drawn towards that of its parent", credit.Shrunk{Kappa: 1})
+	registerNamed[credit.Broadcast](r, "broadcast", "every edge of a rollout gets the advantage of the whole rollout")
+	registerNamed[credit.Redistribute](r, "redistribute", "an edge gets the mean advantage of the rollouts through it")
+	registerNamed[credit.TreeGRPO](r, "tree-grpo", "compares a rollout with those of its subtree and with all of its task (Tree-GRPO)")
+	registerNamed[credit.Subgroup](r, "subgroup", "compares a rollout with the others below each of its ancestors (TreePO)")
+	registerNamed[credit.TD](r, "td", "the value at the end of an edge minus the value at its start (SPO, VinePPO)")
+	registerNamed[credit.Pairs](r, "pairs", "compares a branch with its twin and with the other pairs; unbiased")
+	registerNamed[credit.GAE](r, "gae", "generalised advantage estimation along each rollout")
+	registerNamed[credit.TreeRL](r, "treerl", "compares the value of a node with those of the root and of its parent (TreeRL)")
+	registerNamed[credit.Shrunk](r, "shrunk", "td, with the value of a node drawn towards that of its parent")
 	fold := foldConfig{credit.DefaultFoldShape(), shaping.DefaultFoldRules(), credit.DefaultOptions()}
 	config.RegisterDefaults(&r.Estimators, "fold", "the advantage of the rollout, with penalties for turns that manage the context badly (FoldGRPO)", fold,
 		func(_ job.Deps, c foldConfig) (job.Estimator, error) {
@@ -81,9 +82,9 @@ func (c pythonCreditConfig) Validate() error {
 }
 
 // registerBase adds an estimator that compares independent rollouts.
-func registerBase(r *job.Registry, kind, doc string, b credit.Base) {
+func registerBase(r *job.Registry, kind, doc string) {
 	job.RegisterDefaults(&r.Estimators, job.Kind{Name: kind, Doc: doc, PerRollout: true}, baseConfig{credit.DefaultOptions()}, func(_ job.Deps, c baseConfig) (job.Estimator, error) {
-		return EstimatorOf(credit.Estimator{Method: credit.Chain{Base: b}, Options: c.Options}), nil
+		return EstimatorOf(credit.Estimator{Method: wiring.MethodNamed(kind), Options: c.Options}), nil
 	})
 }
 
@@ -217,4 +218,9 @@ func (c combineConfig) estimator(r *job.Registry, d job.Deps) (job.Estimator, er
 	}
 	out := credit.Estimator{Method: sum, Options: c.Options}
 	return job.Distilling(job.EstimatorOf(out, rules), taught), out.Validate()
+}
+
+// registerNamed adds a built-in method with its defaults.
+func registerNamed[M credit.Method](r *job.Registry, kind, doc string) {
+	RegisterMethod(r, kind, doc, wiring.MethodNamed(kind).(M))
 }

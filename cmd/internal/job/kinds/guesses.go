@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/job"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/fault/suggest"
 )
@@ -76,7 +77,7 @@ func adviseKinds(r *job.Registry) {
 		"player":  advisePlayer,
 	} {
 		job.AdviseKinds(r, section, func(g config.KindGuess) string {
-			if g.Text == GoKind {
+			if g.Text == wiring.GoKind {
 				return "it stands for a value in a Go program, so only that program can run this job (focus help go)"
 			}
 			return advise(g)

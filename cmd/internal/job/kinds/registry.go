@@ -58,9 +58,6 @@ func registerWithDeps[C any](r *job.Registry, kind, doc string, defaults C, buil
 	})
 }
 
-// GoKind stands for a value of a [focus/cmd.Job] in the job of a run.
-const GoKind = "go"
-
 // none is the configuration of a kind without keys.
 type none struct{}
 

@@ -157,12 +157,8 @@ func (m *manager) offerTools() (err error) {
 	return err
 }
 
-// OnlyRewrites reports whether m is a Python context manager without tools, which changes prompts only by rewriting the
-// conversation.
-func OnlyRewrites(m contexts.Manager) bool {
-	own, ok := m.(*manager)
-	return ok && len(own.defined.Tools) == 0
-}
+// OnlyRewrites reports whether the manager has no tools, and so changes prompts only by rewriting the conversation.
+func (m *manager) OnlyRewrites() bool { return len(m.defined.Tools) == 0 }
 
 func (m *manager) HasTrigger() bool { return m.defined.Compacts }
 

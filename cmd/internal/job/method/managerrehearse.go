@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	contexts "focus/context"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/outline"
@@ -18,23 +19,19 @@ import (
 const (
 	// The check at the start makes up rehearsedTurns turns, and answers up to rehearsedQuestions questions in one call
 	// of a manager.
-	rehearsedTurns     = 4
+	rehearsedTurns     = wiring.RehearsedTurns
 	rehearsedQuestions = 16
 	// rehearsedCalls limits how often the check at the start calls a manager before one turn, if the manager keeps
 	// calling c.again.
 	rehearsedCalls = 16
-	madeUp         = "This text is made up for a rehearsal."
+	madeUp         = wiring.MadeUp
 )
 
 // errRehearsed ends the check at the start early, and counts as success. For example, the user's code may ask until the
 // notes have a form that made-up answers never have.
 var errRehearsed = errors.New("the rehearsal has gone far enough")
 
-// dryRunError is an error of the user's code in the check at the start that the made-up input may have caused. It gives
-// a warning, and does not stop the job.
-type dryRunError string
-
-func (d dryRunError) Error() string { return string(d) }
+type dryRunError = wiring.DryRunError
 
 // Rehearse checks a context manager at the start. It probes the models under the key `models`, and calls `compact` on
 // the first task with made-up turns. It asks no model for notes.

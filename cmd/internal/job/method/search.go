@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"focus/internal/fault/notice"
 	"focus/search"
 )
 
@@ -106,13 +105,4 @@ func (s *Search) PreferWholeGroups() {
 // Open returns the [search.Waiter] that runs the search on one tree. It does not call Python yet.
 func (s *Search) Open(v *search.View) search.Selector {
 	return &planner{Search: s, Rounds: search.NewRounds(v), tree: v.Tree(), released: map[search.NodeID]bool{}}
-}
-
-// warnOfDefaultBudget warns that a search was ended before it returned, if the budget was the default one. setting
-// names what the user can write to raise the budget.
-func (f *function) warnOfDefaultBudget(declared search.Func, setting string) {
-	if limit := declared.Strategy().Budget; limit != declared.Budget {
-		f.job.warnings().Warn(notice.SearchCut, fmt.Sprintf(
-			"search %s: the default budget of %d leaves has ended a search before it returned. Set %s", f.path, limit.Leaves, setting))
-	}
 }

@@ -18,7 +18,7 @@ import (
 
 // ask implements [search.Abilities].Ask: it samples the policy's replies to the questions of a search in Go.
 func (p *funcPlanner) ask(ctx context.Context, asked []search.Question, fits func(search.Cost) bool) ([]search.Reply, search.Cost, error) {
-	a := searchAsker{function: p.of.function, with: p.with, tree: p.tree, isRehearsal: p.isRehearsal, fits: fits, name: "Ask", progress: p.asked}
+	a := searchAsker{function: p.of.function, with: p.with, tree: p.tree, isRehearsal: p.IsRehearsal, fits: fits, name: "Ask", progress: p.asked}
 	replies, err := a.replyToAll(ctx, asked)
 	if err != nil && !errors.Is(err, errBudgetSpent) {
 		return nil, search.Cost{}, err
@@ -93,7 +93,7 @@ func replyOf(a answer) search.Reply {
 
 // score implements [search.Abilities].Score: it gets the policy's logprobs of some texts for a search in Go.
 func (p *funcPlanner) score(ctx context.Context, requests []rollout.ScoreRequest, fits func(search.Cost) bool) ([]rollout.ScoreResult, search.Cost, error) {
-	if p.isRehearsal {
+	if p.IsRehearsal {
 		scores, err := p.makeUpScores(requests)
 		return scores, search.Cost{}, err
 	}

@@ -19,7 +19,7 @@ import (
 // remember implements [search.Abilities].Remember. Each call starts from what the group was given, so a function that
 // runs again after an error does not write twice.
 func (p *funcPlanner) remember(t *search.FuncTree, run func() error) error {
-	own, given := p.of.own, p.with.Memory
+	own, given := p.of.Own, p.with.Memory
 	var before json.RawMessage
 	if own.UsesState {
 		var err error

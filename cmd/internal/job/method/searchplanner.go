@@ -11,6 +11,7 @@ import (
 	"focus/agent/batch"
 	"focus/dataset"
 	"focus/internal/batch/shared"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 	"focus/search"
@@ -104,7 +105,8 @@ type planner struct {
 
 func (p *planner) Diverged() bool { return p.hasDiverged }
 
-func (p *planner) beginRehearsal() { p.isRehearsal = true }
+// BeginRehearsal switches to made-up answers.
+func (p *planner) BeginRehearsal() { p.isRehearsal = true }
 
 func (p *planner) Answer() search.NodeID { return p.answer }
 
@@ -268,7 +270,7 @@ func (p *planner) Finish() {
 			"Declare that with `reads_rewards = True` beside the search, or prevent it with False")
 	}
 	if !p.hasReturned {
-		p.warnOfDefaultBudget(p.declared(), "search.budget, as in {leaves: 1024}")
+		wiring.WarnOfDefaultBudget(p.job.warnings(), p.path, p.declared(), "search.budget, as in {leaves: 1024}")
 	}
 	p.Close()
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"focus/cmd/internal/program/gateway/wire"
-	"focus/cmd/internal/program/picturecheck"
 	"focus/env"
+	"focus/internal/batch/picturecheck"
 	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/rollout"

@@ -1,5 +1,5 @@
 // Command genagent writes agent_gen.go of package job from the fields of agent.Config that have the tag `key`. The
-// file has the section `agent` of a job, and each list that repeats its keys. `go generate` runs it in the folder job.
+// file has the section `agent` of a job, and the functions that copy its keys. `go generate` runs it in the folder job.
 //
 //	// MaxCalls is the maximum number of tool calls of one rollout. Default: no limit.
 //	MaxCalls int `key:"max_calls,omitempty" negative:"refuse"`
@@ -62,33 +62,21 @@ func (a Agent) copyTo(c *agent.Config) {
 {{- end}}
 }
 
-// AgentKeys returns the value that c has for each key in the section agent of a job.
-func AgentKeys(c agent.Config) map[string]any {
-	return map[string]any{
+// takeFrom sets each key whose field of c is not zero.
+func (a *Agent) takeFrom(c agent.Config) {
 {{- range .}}
-		"agent.{{.Name}}": c.{{.Field}},
+	takeIfSet(&a.{{.Field}}, c.{{.Field}})
 {{- end}}
-	}
-}
-
-// nonNegativeKeys returns the limits of the agent that must not be negative.
-func (a Agent) nonNegativeKeys() []intKey {
-	return []intKey{
-{{- range .}}{{if .RefusesNegative}}
-		{"agent.{{.Name}}", a.{{.Field}}},
-{{- end}}{{end}}
-	}
 }
 `
 
 // key is a field of agent.Config that a job file can set.
 type key struct {
 	Field, Type string
-	// Name is the key in a job file, and Tag is that name with its options.
-	Name, Tag string
+	// Tag is the key in a job file, with its options.
+	Tag string
 	// Doc has the comment lines that describe the key in the manual.
-	Doc             string
-	RefusesNegative bool
+	Doc string
 }
 
 func main() {
@@ -173,11 +161,9 @@ func keyOf(field *ast.Field) (key, error) {
 		doc = doc[mark+1:]
 	}
 	return key{
-		Field:           field.Names[0].Name,
-		Type:            types.ExprString(field.Type),
-		Name:            name,
-		Tag:             tag.Get("key"),
-		Doc:             strings.Join(doc, "\n"),
-		RefusesNegative: negative != "",
+		Field: field.Names[0].Name,
+		Type:  types.ExprString(field.Type),
+		Tag:   tag.Get("key"),
+		Doc:   strings.Join(doc, "\n"),
 	}, nil
 }

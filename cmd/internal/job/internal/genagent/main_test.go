@@ -37,7 +37,7 @@ func configWith(fields string) []byte {
 	return []byte("package agent\n\ntype Config struct {\n" + fields + "\n}\n")
 }
 
-func TestOneFieldMakesTheKeyItsCopiesAndItsCheck(t *testing.T) {
+func TestOneFieldMakesTheKeyAndItsCopies(t *testing.T) {
 	code, err := generate(configWith("Seed int64\n" +
 		"// MaxCalls is for Go.\n//\n// In a job file:\n// MaxCalls is for the manual.\n" +
 		"MaxCalls int `key:\"max_calls,omitempty\" negative:\"refuse\"`"))
@@ -45,8 +45,7 @@ func TestOneFieldMakesTheKeyItsCopiesAndItsCheck(t *testing.T) {
 	for _, want := range []string{
 		"// MaxCalls is for the manual.\n\tMaxCalls int `yaml:\"max_calls,omitempty\"`",
 		"c.MaxCalls = a.MaxCalls",
-		`"agent.max_calls": c.MaxCalls,`,
-		`{"agent.max_calls", a.MaxCalls},`,
+		"takeIfSet(&a.MaxCalls, c.MaxCalls)",
 	} {
 		assert.Contains(t, string(code), want)
 	}

@@ -1,4 +1,4 @@
-package job
+package wiring
 
 import (
 	"errors"
@@ -11,9 +11,13 @@ import (
 	"focus/search"
 )
 
-// fits refuses a strategy that does not work with the environment or the context manager, or
+// CheckFit refuses a strategy that does not work with the environment or the context manager, or
 // that needs a value model if there is none.
-func fits(s search.Strategy, environment env.Env, m contexts.Manager, values bool) error {
+// It also tells the environment if branches will share its states.
+func CheckFit(s search.Strategy, environment env.Env, m contexts.Manager, values bool) error {
+	if can := environment.Abilities(); s.Inner() && can.Immutable && can.ExpectBranches != nil {
+		can.ExpectBranches()
+	}
 	errs := []error{s.Validate()}
 	if s.Values() && !values {
 		errs = append(errs, fmt.Errorf("%s needs a value model: add value: FILE.py, or value: {kind: http, url: …}", s.Name))
@@ -31,26 +35,9 @@ func fits(s search.Strategy, environment env.Env, m contexts.Manager, values boo
 	return errors.Join(errs...)
 }
 
-// affords refuses a budget that is too small for a single expansion.
-func (ck sourceChecker) affords(from *Source) error {
-	s, err := search.New(search.NewTree("", rollout.Task{}), ck.algorithm.Strategy, search.Config{Bound: from.Bound})
-	if err != nil {
-		return err
-	}
-	return checkNotStarved(s)
-}
-
-func checkNotStarved(s *search.Search) error {
-	axis, need := s.Starved()
-	if axis == "" {
-		return nil
-	}
-	return fmt.Errorf("budget: %s is too small: one expansion may need %d turns and %d generated tokens (see agent.max_steps and agent.max_tokens)", axis, need.Turns, need.GeneratedTokens)
-}
-
-// scorable refuses a strategy that needs logprobs which the policy cannot give: those of its
+// CheckScorable refuses a strategy that needs logprobs which the policy cannot give: those of its
 // replies, or, if it has other sampling parameters than the run, those with the run's.
-func scorable(s search.Strategy, can policy.Abilities, sp rollout.SamplingParams) error {
+func CheckScorable(s search.Strategy, can policy.Abilities, sp rollout.SamplingParams) error {
 	switch {
 	case s.Logprobs() && can.Description.Capabilities["logprobs"] == false:
 		return fmt.Errorf("%s chooses where to branch by logprobs, but the policy %s gives none. Use policy: {kind: server}, or a search such as tree-grpo or spo-tree", s.Name, can.Description.Kind)

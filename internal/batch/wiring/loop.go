@@ -1,4 +1,4 @@
-package job
+package wiring
 
 import (
 	"context"
@@ -9,18 +9,20 @@ import (
 	"focus/rollout"
 )
 
-// loop adapts the built-in agent loop to the interface [batch.Player].
-type loop struct {
+// Loop adapts the built-in agent loop to the interface [batch.Player].
+type Loop struct {
 	*agent.Agent
 	can env.Abilities
 }
 
-func newLoop(c agent.Config) (loop, error) {
+// NewLoop returns the player of an agent.
+func NewLoop(c agent.Config) (Loop, error) {
 	a, err := agent.New(c)
-	return loop{a, c.Env.Abilities()}, err
+	return Loop{a, c.Env.Abilities()}, err
 }
 
-func (p loop) Abilities() batch.Abilities {
+// Abilities implements [batch.Player].
+func (p Loop) Abilities() batch.Abilities {
 	return batch.Abilities{
 		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.MaxSteps(),
 		Parser: p.Dialect(), Tools: p.usualTools, Start: p.Start, Next: p.Next, Follow: p.follow,
@@ -28,11 +30,11 @@ func (p loop) Abilities() batch.Abilities {
 }
 
 // usualTools returns the tools of a task that are known without a reset.
-func (p loop) usualTools(task rollout.Task) []rollout.ToolSchema {
+func (p Loop) usualTools(task rollout.Task) []rollout.ToolSchema {
 	return p.Tools(rollout.State{Task: task})
 }
 
 // follow replays the solved conversation of a task with the run's log of replies.
-func (p loop) follow(ctx context.Context, e agent.Expansion) (start, end rollout.State, err error) {
+func (p Loop) follow(ctx context.Context, e agent.Expansion) (start, end rollout.State, err error) {
 	return p.WithLog(e.Log).WithReplies(e.Replies).Follow(ctx, e.Task, e.Branch)
 }
