@@ -2,7 +2,7 @@ package batch
 
 import (
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/events"
 	"focus/internal/resume/replies"
 	"focus/policy"
 	"focus/rollout"
@@ -19,8 +19,8 @@ type Access struct {
 	Replies agent.Replies
 	// Policy is the model that samples the replies. A trainer can pause it.
 	Policy policy.Policy
-	// Count has the counters of the task's group, for the summary of the run.
-	Count *tally.Counters
+	// Observer gets the events of the task's group.
+	Observer events.GroupObserver
 	// Memory is what earlier groups have left for this one.
 	Memory Memory
 
@@ -42,8 +42,8 @@ func (a Access) Scorer() agent.Scorer {
 }
 
 func (a Access) countScores(tokens int) {
-	if a.Count != nil {
-		a.Count.Scores(tokens)
+	if a.Observer != nil {
+		a.Observer.Observe(events.TokensScored(tokens))
 	}
 	if a.cost != nil {
 		a.cost.PromptTokens += tokens
@@ -52,7 +52,7 @@ func (a Access) countScores(tokens int) {
 
 func (e *engine) accessTo(a *openGroup, log *replies.Answers) Access {
 	tree := a.search.Tree()
-	access := Access{Task: &tree.Task, Player: a.Player, Log: log, Replies: e.replies, Policy: e.Policy, Count: a.count, Memory: a.memory}
+	access := Access{Task: &tree.Task, Player: a.Player, Log: log, Replies: e.replies, Policy: e.Policy, Observer: a.observer, Memory: a.memory}
 	for n := range tree.Nodes() {
 		access.tools = firstTools(&n.State)
 		if access.tools != nil || n.State.Len() > 0 {

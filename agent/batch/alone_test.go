@@ -29,7 +29,7 @@ func TestARewardThatComparesGetsNoSingleRolloutWithoutAWarning(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			warnings := notice.New(notice.Rules{})
-			listen := func(j *job) { j.config.Warnings = warnings }
+			listen := func(j *job) { j.adviser.Warnings = warnings }
 			anyNumber := scoredBy(1, func(samples []reward.Sample) []reward.Score { return make([]reward.Score, len(samples)) })
 			play(t, c.edges, append(settings{anyNumber, listen}, c.with...)...)
 			got := warnings.All()

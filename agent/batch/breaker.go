@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/rollout"
@@ -38,14 +38,13 @@ type GiveUp struct {
 	IsDefault bool
 }
 
-// NewBreaker returns the breaker of a source. before has the source's counts from before the run was resumed.
-func NewBreaker[G any](limit GiveUp, before *tally.Tally) *Breaker[G] {
-	ended := before.Finished - before.Failed
-	b := &Breaker[G]{limit: limit.After, Plays: Streak{Good: ended}, Rewards: Streak{Good: ended - before.RewardBroke}}
-	b.Searches.Good = ended
+// NewBreaker returns the breaker of a source.
+func NewBreaker[G any](limit GiveUp, before Earlier) *Breaker[G] {
+	b := &Breaker[G]{limit: limit.After, Plays: Streak{Good: before.Rollouts}, Rewards: Streak{Good: before.Rollouts - before.RewardBroke}}
+	b.Searches.Good = before.Rollouts
 	// Earlier groups count as good results of the estimator. Otherwise a resumed run could never get past
 	// one odd group.
-	b.Credit.Good = ended
+	b.Credit.Good = before.Rollouts
 	// Under the default limit, the failures must come from several groups. With run.concurrency: 2 that limit is 4,
 	// which the one group of a bad row would reach.
 	if limit.IsDefault {
@@ -155,7 +154,7 @@ func (s *Streak) add(task rollout.TaskID, f *rollout.Failure) {
 		s.last = cmp.Or(s.last, f)
 		return
 	}
-	if f.Cause == tally.RefusedRequest {
+	if f.Cause == facts.RefusedRequest {
 		s.Refused.add(Refusals{Count: 1, First: f.Detail})
 		return
 	}

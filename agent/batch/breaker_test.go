@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/rollout"
 )
@@ -66,7 +65,7 @@ func TestBreakerScripts(t *testing.T) {
 
 func TestWithoutALimitTheLastFailuresAreWritten(t *testing.T) {
 	for limit, givesUp := range map[int]bool{100: true, -1: false} {
-		b := NewBreaker[int](GiveUp{After: limit}, &tally.Tally{Finished: 1})
+		b := NewBreaker[int](GiveUp{After: limit}, Earlier{Rollouts: 1})
 		b.Add("t", Results{Plays: Streak{Failed: 9}}, &rollout.Failure{})
 		require.Equal(t, givesUp, b.AtEnd(4) != nil, "limit %d", limit)
 	}
@@ -78,7 +77,7 @@ func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
 	for range 100 {
 		ofAWorker.Plays.add("t", bad)
 	}
-	b := NewBreaker[int](GiveUp{After: 2}, new(tally.Tally))
+	b := NewBreaker[int](GiveUp{After: 2}, Earlier{})
 	b.Add("t", ofAWorker, bad)
 	require.NoError(t, b.Tripped())
 	require.ErrorContains(t, b.AtEnd(1), "every task is left out; the first: ")
@@ -95,7 +94,7 @@ func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
 
 func TestAFaultThatFailsAllInFlightDoesNotTrip(t *testing.T) {
 	for good, want := range []int{3, 10} {
-		b := NewBreaker[int](GiveUp{After: 3}, &tally.Tally{})
+		b := NewBreaker[int](GiveUp{After: 3}, Earlier{})
 		b.Plays.Good = good
 		b.Cover(5)
 		b.Cover(1)
@@ -119,7 +118,7 @@ func TestTheDefaultLimitNeedsFailuresOfFourGroups(t *testing.T) {
 		{"the job's own limit", "aaaa", false, true},
 	} {
 		limit := GiveUp{After: 4, IsDefault: c.isDefault}
-		alone, owner := NewBreaker[int](limit, new(tally.Tally)), NewBreaker[int](limit, new(tally.Tally))
+		alone, owner := NewBreaker[int](limit, Earlier{}), NewBreaker[int](limit, Earlier{})
 		for _, letter := range c.tasks {
 			task, f := rollout.TaskID(letter), &rollout.Failure{}
 			if letter == '.' {
@@ -136,7 +135,7 @@ func TestTheDefaultLimitNeedsFailuresOfFourGroups(t *testing.T) {
 }
 
 func TestAJudgeThatFailsForOneRowDoesNotEndATraining(t *testing.T) {
-	b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{Finished: 8})
+	b := NewBreaker[int](GiveUp{After: 100}, Earlier{Rollouts: 8})
 	for range maxJudgeFailures {
 		b.Judge.add("a", &rollout.Failure{})
 	}
@@ -170,7 +169,7 @@ func TestTheLastFailureStandsOnlyForOthersOfItsKind(t *testing.T) {
 }
 
 func TestOneBadLastTaskOfAnUnknownSizeIsWritten(t *testing.T) {
-	b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{})
+	b := NewBreaker[int](GiveUp{After: 100}, Earlier{})
 	b.Add("good", Results{Plays: Streak{Good: 4}}, nil)
 	b.Add("bad", Results{Plays: Streak{Failed: 4}}, &rollout.Failure{})
 	require.NoError(t, b.AtEnd(0))
@@ -191,7 +190,7 @@ func TestReplaysThatDifferAtTheEndAreNoSignOfALostServer(t *testing.T) {
 		"a lost server later":     {[]*rollout.Failure{differs, nil, other, other, other}, true},
 		"nothing works":           {[]*rollout.Failure{differs, differs, differs}, true},
 	} {
-		b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{})
+		b := NewBreaker[int](GiveUp{After: 100}, Earlier{})
 		for _, f := range c.results {
 			b.Plays.add("t", f)
 		}
@@ -200,7 +199,7 @@ func TestReplaysThatDifferAtTheEndAreNoSignOfALostServer(t *testing.T) {
 }
 
 func TestACoordinatorCountsTheReplaysThatDifferInAGroup(t *testing.T) {
-	b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{})
+	b := NewBreaker[int](GiveUp{After: 100}, Earlier{})
 	b.Add("t", Results{Plays: Streak{Good: 2, Failed: 4}}, &rollout.Failure{Cause: "replay_differs"})
 	require.NoError(t, b.AtEnd(2))
 }

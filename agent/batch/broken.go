@@ -10,7 +10,7 @@ import (
 
 	"focus/env"
 	"focus/env/reward"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
@@ -58,7 +58,7 @@ func IsBroken(err error) bool {
 
 // brokenAt returns the error for code that has given no score to a rollout.
 func brokenAt(s *rollout.State, what, section, detail string) *BrokenError {
-	return &BrokenError{What: what, Section: section, Detail: detail, Task: tally.DescribeTask(s.Task), Reply: lastReply(s)}
+	return &BrokenError{What: what, Section: section, Detail: detail, Task: facts.DescribeTask(s.Task), Reply: lastReply(s)}
 }
 
 // lastReply quotes the last reply of a rollout with its calls. It is empty if there is none.
@@ -77,7 +77,7 @@ func quotedReply(reply rollout.Message) string {
 	for _, call := range reply.ToolCalls {
 		fmt.Fprintf(&text, "%s(%s)", call.Name, call.Arguments)
 	}
-	return quotedEnds(text.String())
+	return facts.QuotedEnds(text.String())
 }
 
 // causesOfCode are the causes with which a user's reward itself has failed. The others are about a row, a picture or a

@@ -23,6 +23,6 @@ func (e *engine) refuseBrokenMethod(ctx context.Context, f *rollout.Failure) {
 	if !isMethod || kind != "" && kind != "raised" && kind != "time_limit" && kind != "bad_result" {
 		return
 	}
-	e.Warnings.Warn(notice.MethodBroke, fmt.Sprintf("%s broke, so a rollout cannot be trained. Fix the code. "+
+	e.warnings.Warn(notice.MethodBroke, fmt.Sprintf("%s broke, so a rollout cannot be trained. Fix the code. "+
 		"To leave such rollouts out, write `warnings: {method-broke: show}`. The first error: %s", name, f.Detail))
 }

@@ -1,16 +1,14 @@
 package batch
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"focus/dataset"
+	"focus/internal/batch/events"
 	"focus/internal/batch/rewind"
 	"focus/internal/batch/shaping"
-	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
-	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
 	"focus/internal/resume/runseed"
 	"focus/policy"
@@ -38,17 +36,15 @@ type Sink interface {
 
 // Group has the rollouts of a finished task, with their training sequences. The sessions of its tree are closed.
 type Group struct {
-	Task  rollout.Task
-	Tree  *search.Tree
-	Rows  dataset.Rows
-	Count tally.Tally
+	Task rollout.Task
+	Tree *search.Tree
+	Rows dataset.Rows
+	// Report is what [Config].Observer has found in the group. It is nil without an observer.
+	Report any
 	// Results counts the good and the failed results of the group, for a [Breaker]. Failure is a failure of one of its
 	// rollouts or rewards, or nil.
 	Results Results
 	Failure *rollout.Failure
-	// FirstValues has the values that each reward gave to the group, for [ConstantRewards]. Only the first groups of an
-	// engine have it.
-	FirstValues []RewardValues
 	// Applied says which rewards gave numbers, and which gave None.
 	Applied []Applied
 	// Scored is the time at which the group had its rewards and advantages. It is zero if another machine
@@ -65,10 +61,6 @@ type Config struct {
 	// Credit is the advantage estimator. Fold has the rules that reward single turns around folds, or is nil.
 	Credit Credit
 	Fold   *shaping.FoldRules
-	// Method and Weighting are those of Credit, or zero. They only decide what is counted for the summary and the
-	// warnings.
-	Method    credit.Method
-	Weighting credit.Weighting
 	// Memory returns what earlier groups have left for a task that is being played. It can be nil, and is called from
 	// any goroutine.
 	Memory func(rollout.Task) Memory
@@ -92,14 +84,12 @@ type Config struct {
 	ComparesHints bool
 	// Policy is asked for the replies that Log does not have.
 	Policy policy.Policy
-	// Sampling has the sampling parameters of the job.
-	Sampling rollout.SamplingParams
 	// Bind makes the policy's waits for a server, while it renders pictures, end with the engine's context; see
 	// [policy.Abilities]. It can be nil.
 	Bind func(context.Context) (release func())
 	Log  *replies.Log
-	// Count has the counts for the summary of the run. The engine adds to the counts that it already has.
-	Count *tally.Totals
+	// Before says what has worked before the run was resumed, by the name of the source. It can be nil.
+	Before map[string]Earlier
 	// Concurrency, Retries, GiveUp and Drain are the keys of a job's section `run`.
 	Concurrency, Retries int
 	GiveUp               GiveUp
@@ -124,8 +114,8 @@ type Config struct {
 	// Worker says that the engine runs on a worker, and so sees only a part of the run. It still gives up after
 	// failures in a row, but holds no group back: its sink runs a [Breaker] for the whole run.
 	Worker bool
-	// Warnings takes the warnings for the user. It can be nil.
-	Warnings *notice.Channel
+	// Observer gets the events of the run, from which an adviser makes its summary and its warnings. It can be nil.
+	Observer events.Observer
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
 	// FlushAfter returns how long a written group may wait before the sink is flushed.
@@ -135,23 +125,15 @@ type Config struct {
 	IsCallerStopped func() bool
 	// Starved reports whether the process needs more cores than it has. It can be nil.
 	Starved func() bool
-	// NeedsSplit returns the value of [tally.Moment].NeedsSplit. It can be nil.
-	NeedsSplit func() bool
-	// AwaitsShared returns the value of [tally.Moment].AwaitsShared. It can be nil.
-	AwaitsShared func() bool
-	// Sample is called again and again with what the run is doing at that moment, and with the time since the previous
-	// sample. It can be nil.
-	Sample func(tally.Moment, time.Duration)
 }
 
-// Before returns the counts that a source has so far, which at the start are its counts from before the
-// run was resumed.
-func (c Config) Before(source string) *tally.Tally {
-	all := c.Count.Tally()
-	if all.Sources == nil && source == "" {
-		return &all
-	}
-	return cmp.Or(all.Sources[source], &tally.Tally{})
+// Earlier says what has worked in a source before its run was resumed. So a few bad tasks that are left do not look like
+// a job in which nothing works.
+type Earlier struct {
+	// Rollouts counts those that have ended without a failure. RewardBroke counts those among them whose reward broke.
+	Rollouts, RewardBroke int
+	// Rewards has the names of the rewards that have given a value without an error.
+	Rewards []string
 }
 
 // Credit is an advantage estimator: it computes the advantages of a tree. agent is empty for whole rollouts, or names

@@ -49,8 +49,5 @@ func (e *engine) withAdvantages(s *source, t *search.Tree, found findings, estim
 	return out, err
 }
 
-// finished reports whether a node is the end of a rollout that did not fail.
-func finished(n *search.Node) bool { return n.Failure == nil && n.State.Done() }
-
 // Shares returns the rule that divides the return of a source's rollout into rewards of steps and an outcome.
 func (s *Source) Shares() returns.Shares { return returns.Shares{Judged: s.Judged()} }

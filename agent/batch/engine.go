@@ -10,7 +10,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"focus/internal/batch/events"
 	"focus/internal/fault/blame"
+	"focus/internal/fault/notice"
 	"focus/internal/fault/standstill"
 	"focus/internal/fault/throttle"
 	"focus/rollout"
@@ -38,9 +40,10 @@ type engine struct {
 	sources map[string]*source
 	filter  *dropFilter
 	replies loggedPolicy
-	decode  func([]rollout.TokenID) (string, []int)
 	cancel  context.CancelFunc
-	results chan workResult
+	// warnings passes each warning to the observer once.
+	warnings *notice.Channel
+	results  chan workResult
 	// groups passes the finished groups to the writer. Each group is built on a goroutine of its own, and
 	// written in order.
 	groups chan chan builtGroup
@@ -79,25 +82,28 @@ type engine struct {
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
 // the infrastructure kept failing, the error is a [*GaveUpError]. If the user's code gave no score, it is a [*BrokenError].
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
-	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warnings))
+	warnings := warningsFor(c.observer())
+	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), warnings))
 	defer cancel()
 	if c.Bind != nil {
 		defer c.Bind(ctx)()
 	}
 	e := &engine{
-		Config: c, feed: feed, sources: map[string]*source{}, decode: c.Policy.Abilities().Decode, cancel: cancel,
+		Config: c, feed: feed, sources: map[string]*source{}, cancel: cancel,
 		results: make(chan workResult, c.Concurrency), groups: make(chan chan builtGroup, maxBuilt), open: map[*openGroup]bool{},
-		filter: newFilter(c.DropBy, c.Sources),
+		filter: newFilter(c.DropBy, c.Sources), warnings: warnings,
 	}
 	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking, c.Policy.Abilities().PausedTime}
 	defer e.govern(ctx)()
-	defer e.sample()()
-	e.standstills = &standstills{standstill.NewWatcher(), c.Warnings}
+	e.observer().Observe(events.Started{Load: e.load, Servers: c.Policy.Abilities().Servers})
+	defer e.observer().Observe(events.Ended{})
+	e.standstills = &standstills{standstill.NewWatcher(), warnings}
 	stopWatching := e.standstills.watcher.Start(c.IsCallerStopped)
 	defer stopWatching()
 	for name, s := range c.Sources {
-		e.sources[name] = c.open(s, c.Before(name))
-		e.sources[name].scorer.decode = e.decode
+		e.sources[name] = c.open(s, c.Before[name])
+		e.sources[name].scorer.warnings = warnings
+		e.sources[name].scorer.decode = c.Policy.Abilities().Decode
 		e.sources[name].scorer.standstills = e.standstills
 		e.sources[name].scorer.hasTools = s.HasTools
 		e.sources[name].scorer.multiTurn = s.MultiTurn
@@ -245,8 +251,7 @@ func (e *engine) start(ctx context.Context) {
 		// the rollout starts.
 		tree := a.search.Tree()
 		from := tree.Node(x.From)
-		at := &expansionRun{source: a.source, group: a, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
-		at.origin = originOf(tree, x)
+		at := &expansionRun{source: a.source, group: a, task: tree.Task, from: from.State, replay: from.Replay, x: x, observer: a.observer, given: &a.given}
 		at.elapsed = a.times.elapsedUntil(from)
 		at.needsSession = a.tries.forEnv > 0
 		if e.handOver(at, from) {
@@ -272,17 +277,19 @@ func (e *engine) play(ctx context.Context, at *expansionRun) {
 	at.openings.moved = time.Now()
 	go func() {
 		result, elapsed := e.timedAttempts(ctx, at)
-		e.results <- workResult{group: at.group, origin: at.origin, result: *result, elapsed: elapsed, kept: at.handover.End.Load()}
+		e.results <- workResult{group: at.group, expansion: &at.x, result: *result, elapsed: elapsed, kept: at.handover.End.Load()}
 	}()
 }
 
-// countInFlight publishes the number of rollouts in flight, for the counts of the run and for the governor.
+// countInFlight publishes the number of rollouts in flight, for the observer and for the governor.
 func (e *engine) countInFlight() {
 	// The published number is capped, because trees that wait for their rewards can take more slots than
 	// any limit allows.
 	e.highestLimit = max(e.highestLimit, e.concurrency())
 	n := min(e.inFlight, e.highestLimit)
-	e.Count.InFlight.Store(int64(n))
+	if e.gauges.inFlight.Swap(int64(n)) != int64(n) {
+		e.observer().Observe(events.InFlight(n))
+	}
 	if g := e.governor; g != nil && int64(n) > g.busiest.Load() {
 		g.busiest.Store(int64(n))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"focus/internal/batch/events"
 	"focus/internal/fault/blame"
 	"focus/internal/host/account"
 	"focus/internal/resume/replies"
@@ -50,7 +51,7 @@ func (e *engine) askValues(ctx context.Context, at *expansionRun, log *replies.A
 		return nil
 	}
 	defer account.Begin(ctx, account.Methods).End()
-	with := Access{Task: &at.task, Player: at.Player, Log: log, Replies: at.replies, Policy: e.Policy, Count: at.count, cost: cost}
+	with := Access{Task: &at.task, Player: at.Player, Log: log, Replies: at.replies, Policy: e.Policy, Observer: at.observer, cost: cost}
 	with.tools = firstTools(&states[0])
 	err := blame.Await(ctx, func() error {
 		return got.fill(func() ([]*float64, error) { return e.Values.Ask(ctx, with, &at.from, states) })
@@ -63,8 +64,8 @@ func (e *engine) askValues(ctx context.Context, at *expansionRun, log *replies.A
 	return nil
 }
 
-// estimated returns the checkpoints of the last attempt with the value model's estimates. It also adds the estimates to
-// the counts of the run.
+// estimated returns the checkpoints of the last attempt with the value model's estimates. It also reports the estimates
+// to the observer.
 func (at *expansionRun) estimated() []search.Checkpoint {
 	out := make([]search.Checkpoint, len(at.path))
 	for i, c := range at.path {
@@ -73,7 +74,9 @@ func (at *expansionRun) estimated() []search.Checkpoint {
 	for i, place := range at.estimates.places {
 		out[place].Estimate = at.estimates.values[i]
 	}
-	at.count.Estimates(at.estimates.values, at.estimates.why)
+	if got := at.estimates; got.places != nil {
+		at.observer.Observe(events.Valued{Values: got.values, Why: got.why})
+	}
 	return out
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"focus/dataset"
+	"focus/internal/batch/events"
 	"focus/internal/batch/rewind"
 	"focus/internal/fault/notice"
 	"focus/internal/host/account"
@@ -98,7 +99,8 @@ func (e *engine) askCredit(ctx context.Context, a *openGroup) {
 			return err
 		})
 		if broken == nil && agent == "" {
-			e.countCredit(a, numbers, credits)
+			hindsight := a.planner != nil && a.planner.Hindsight()
+			a.observer.Observe(events.Credited{Numbers: numbers, Credits: credits, Cut: a.search.Cut(), Hindsight: hindsight})
 		}
 		return credits, broken
 	}
@@ -128,11 +130,13 @@ func (e *engine) receiveScored(ctx context.Context, a *openGroup, found []rewind
 	if a.scorer.together() {
 		for n := range a.search.Tree().Nodes() {
 			if n.State.Done() {
-				e.countReward(a, n.State, originOf(a.search.Tree(), n.Expansion))
+				e.recordReward(a, &n.State, &n.Expansion)
 			}
 		}
 	}
-	e.countMistakes(a)
+	if e.CreditsMistakes {
+		a.observer.Observe(events.MistakesCredited(a.findings))
+	}
 	if e.recordJudge(ctx, a, found) && e.recordCredit(ctx, a) && a.teacherErr == nil {
 		e.complete(a)
 		return
@@ -160,7 +164,7 @@ func (e *engine) recordCredit(ctx context.Context, a *openGroup) bool {
 		return true
 	}
 	if f != nil && !playedAgain(f) {
-		e.Warnings.Warn(notice.CreditBroke, fmt.Sprintf("the advantage estimator broke, so a group cannot be trained. "+
+		e.warnings.Warn(notice.CreditBroke, fmt.Sprintf("the advantage estimator broke, so a group cannot be trained. "+
 			"To leave such groups out, write `warnings: {credit-broke: show}`. The first error: %v", f))
 	}
 	e.recordResult(a, &a.breaker.Credit, &a.results.Credit, f)

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"focus/dataset"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/events"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/internal/resume/replay"
-	"focus/internal/text/figures"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -19,11 +19,11 @@ import (
 // openGroup is the state of a task whose search has begun, until its group is written or dropped.
 type openGroup struct {
 	*source
-	search *search.Search
-	count  *tally.Counters
-	order  order
-	given  givenStart
-	times  times
+	search   *search.Search
+	observer events.GroupObserver
+	order    order
+	given    givenStart
+	times    times
 	// queued says that the group is in the engine's list of searches that may have an expansion to play.
 	queued bool
 	// neverScored says that the task was played before and never got a reward; see [Config.NeverScored].
@@ -72,8 +72,8 @@ type openGroup struct {
 type workResult struct {
 	group  *openGroup
 	result search.Result
-	// origin says whether the expansion's rollout is a probe, or is compared apart from its group.
-	origin figures.Rollout
+	// expansion is what was played.
+	expansion *search.Expansion
 	// elapsed is the wall time from the root of the tree to the end of the expansion.
 	elapsed pathTime
 	// kept is the session that the expansion has left for its continuation, or nil.
@@ -87,9 +87,9 @@ type workResult struct {
 // admit starts the search of a task.
 func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) {
 	from := e.sources[task.Source]
-	if !from.hasBegun {
+	if from.described == nil {
 		from.can = from.Player.Abilities()
-		from.hasBegun = true
+		from.described = from.describe()
 	}
 	s, err := search.New(search.NewTree(e.Seed.Tree(task), task), e.Strategy, search.Config{Seed: string(e.Seed), Bound: from.Bound})
 	e.gaveUp = cmp.Or(e.gaveUp, err)
@@ -97,7 +97,7 @@ func (e *engine) admit(ctx context.Context, task rollout.Task, tries planTries) 
 		e.feed.Done(task.Key(), ErrDropped)
 		return
 	}
-	a := &openGroup{source: from, search: s, count: e.Count.Begin(task.Source), neverScored: e.NeverScored != nil && e.NeverScored(task)}
+	a := &openGroup{source: from, search: s, observer: e.observe(ctx, from, s.Tree()), neverScored: e.NeverScored != nil && e.NeverScored(task)}
 	a.memory = e.MemoryOf(task)
 	e.open[a] = true
 	e.admitted++
@@ -146,27 +146,23 @@ func (e *engine) receive(ctx context.Context, p workResult) {
 // apply adds the result of an expansion to its tree, and finishes the tree after the last result.
 func (e *engine) apply(ctx context.Context, a *openGroup, p workResult) {
 	r := p.result
-	end := r.End().State
+	end := &r.Path[len(r.Path)-1].State
 	// The job stops before the rest of the tree is played, and before the breaker can give up with a vaguer error.
-	if broken := a.brokenIn(&end); broken != nil {
+	if broken := a.brokenIn(end); broken != nil {
 		e.stopFor(ctx, broken)
 	}
 	e.refuseBrokenMethod(ctx, r.Failure)
-	a.count.Rollout(end, r.Failure)
-	if end.Done() {
-		a.count.Notes(ctx, &end, e.decode, a.tools(end.Task))
-	}
-	a.count.Reached(r.Path)
+	a.observer.Observe(events.Expanded{Path: r.Path, Failure: r.Failure})
 	// A cancelled or stopped rollout and a branch that has not reproduced its parent say nothing about the
 	// infrastructure.
-	if end.Reason() != rollout.StopCancelled && end.Stop != rollout.StopLot && !tally.Dropped(r.Failure) {
+	if end.Reason() != rollout.StopCancelled && end.Stop != rollout.StopLot && !facts.Dropped(r.Failure) {
 		e.recordResult(a, &a.breaker.Plays, &a.results.Plays, r.Failure)
 	}
 	if r.Failure == nil && end.Stop != rollout.StopLot {
 		e.successes.Add(1)
 	}
 	if !a.scorer.together() {
-		e.countReward(a, end, p.origin)
+		e.recordReward(a, end, p.expansion)
 	}
 	if err := a.search.Apply(r); err != nil {
 		// The search can never end after this error, so the job gives up and drops its tree.
@@ -199,23 +195,13 @@ func (e *engine) advance(ctx context.Context, a *openGroup) {
 	e.finish(ctx, a)
 }
 
-// countReward counts the reward of a rollout, if it has ended and can have one.
-func (e *engine) countReward(a *openGroup, s rollout.State, origin figures.Rollout) {
+// recordReward tells the observer and the breaker of the reward of a rollout, if it has ended and can have one. x is
+// its last expansion.
+func (e *engine) recordReward(a *openGroup, s *rollout.State, x *search.Expansion) {
 	if !s.Done() || !s.Reason().Scored() {
 		return
 	}
-	// The rollout counts as scored even without a reward, because the counters note a missing reward themselves.
-	origin.Scored = true
-	origin.Hinted = s.Hint != nil
-	if role := origin.Role(); role != figures.Counted {
-		a.count.RewardApart(role, s, e.Strategy.SolvedAbove())
-	} else {
-		a.count.Reward(s, e.Strategy.SolvedAbove())
-		a.count.Limit(s, a.can.MaxSteps)
-		if a.DropsEnvReward {
-			a.count.UnusedReward(s)
-		}
-	}
+	a.observer.Observe(events.Rewarded{End: s, Expansion: x})
 	if s.Stop == rollout.StopLot {
 		return // no reward was called, so it says nothing about whether they work
 	}
@@ -224,7 +210,7 @@ func (e *engine) countReward(a *openGroup, s rollout.State, origin figures.Rollo
 			a.workingRewards[p.Name] = true
 		}
 	}
-	e.recordResult(a, &a.breaker.Rewards, &a.results.Rewards, a.rewardFailure(s))
+	e.recordResult(a, &a.breaker.Rewards, &a.results.Rewards, a.rewardFailure(*s))
 }
 
 // recordResult counts a good or a failed result for the source and for the group. The job then gives up if too many
@@ -249,7 +235,7 @@ func (e *engine) recordResult(a *openGroup, ofSource, ofGroup *Streak, f *rollou
 		e.cancel()
 	}
 	if e.Growth != nil && e.GiveUp.IsDefault {
-		a.breaker.Cover(int(e.Count.InFlight.Load()))
+		a.breaker.Cover(int(e.gauges.inFlight.Load()))
 	}
 	e.gaveUp = cmp.Or(e.gaveUp, a.breaker.Tripped())
 	// A worker does not give up for refused requests, because the coordinator counts the refusals of all workers.
@@ -265,7 +251,7 @@ func (e *engine) complete(a *openGroup) {
 	delete(e.open, a)
 	a.breaker.Groups++
 	tree := a.search.Tree()
-	a.count.Spread(search.SpreadOf(tree))
+	a.observer.Observe(events.Completed{})
 	switch f := cmp.Or(a.judgeOutage, a.creditFailure, a.failure(tree), a.judgeFailure); {
 	case cancelled(tree):
 		e.drop(a)
@@ -280,7 +266,7 @@ func (e *engine) complete(a *openGroup) {
 		// case it must not be written, so that a resumed run plays it again. On many machines, the coordinator holds it
 		// back. The margin includes the trees that wait for their rewards: they can exceed the concurrency, and may all
 		// still end well.
-		margin := max(e.Concurrency, int(e.Count.InFlight.Load()), e.inFlight+1)
+		margin := max(e.Concurrency, int(e.gauges.inFlight.Load()), e.inFlight+1)
 		if e.Streamed != nil && e.Streamed(tree.Task) {
 			margin = 0
 		}
@@ -331,7 +317,7 @@ func (e *engine) lastVerdict(b *Breaker[*openGroup]) error {
 
 // drop discards a group that is not written: it closes its sessions, and hands its task back to the feed.
 func (e *engine) drop(a *openGroup) {
-	e.countSeconds(a)
+	a.reportSeconds()
 	a.release()
 	e.handBack(a)
 }
@@ -346,10 +332,9 @@ func (a *openGroup) release() {
 	release(a.search.Tree())
 }
 
-// handBack counts a group that is not written, and hands its task back.
+// handBack hands the task of a group that is not written back to the feed.
 func (e *engine) handBack(a *openGroup) {
-	e.Count.End(a.count)
-	e.Count.Dropped.Add(1)
+	a.observer.Observe(events.Dropped{})
 	e.feed.Done(a.search.Tree().Task.Key(), cmp.Or(a.outage, ErrDropped))
 }
 

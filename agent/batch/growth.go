@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/batch/tally"
 	"focus/internal/fault/throttle"
 	"focus/internal/host/concurrency"
 	"focus/internal/host/hostlimit"
@@ -63,7 +62,7 @@ type governor struct {
 	lagged      time.Time
 	laggedLimit int
 
-	// ceiling is the most recently computed limit of rollouts. short is the [tally.Resource] whose
+	// ceiling is the most recently computed limit of rollouts. short is the [concurrency.Resource] whose
 	// shortage has lowered it, if any.
 	ceiling atomic.Int64
 	short   atomic.Value
@@ -158,7 +157,7 @@ func loadsOf(servers []policy.Server) []concurrency.Server {
 // steer computes how many rollouts may play at once, from the load of the servers and the room on the machine.
 func (g *governor) steer(ctx context.Context) {
 	e := g.engine
-	inFlight := e.Count.InFlight.Load()
+	inFlight := e.gauges.inFlight.Load()
 	s := concurrency.State{
 		Servers: loadsOf(g.servers()),
 		// The peak since the last computation counts. A rollout that has just ended frees its slot for a moment, which
@@ -198,17 +197,16 @@ func (g *governor) steer(ctx context.Context) {
 // are playing. The others wait for their rewards, for the writer, or for another try.
 func (g *governor) engineKeepsUp(inFlight int) bool {
 	e := g.engine
-	m := e.moment()
-	starved := m.Busy || e.Starved != nil && e.Starved()
+	load := e.load()
 	playing := max(e.gauges.playing.Load(), e.gauges.asking.Load())
-	return !starved && !m.Unwritten && 2*int(playing) >= inFlight
+	return !load.Busy && !load.WriterFull && 2*int(playing) >= inFlight
 }
 
 // read finds out how many rollouts the machine has room for.
 func (g *governor) read(ctx context.Context) {
 	e := g.engine
 	began := time.Now()
-	inFlight := int(e.Count.InFlight.Load())
+	inFlight := int(e.gauges.inFlight.Load())
 	usage, known := e.Growth.Meter.Read()
 	g.nextReading = time.Now().Add(min(max(20*time.Since(began), minReadPause), maxReadPause))
 	if !known {
@@ -241,7 +239,7 @@ func (g *governor) environmentLags(usage hostlimit.Usage, queued int) bool {
 }
 
 // shortOf returns the resource of the machine whose shortage keeps the concurrency lower than the servers could take.
-func (g *governor) shortOf() tally.Resource {
-	short, _ := g.short.Load().(tally.Resource)
+func (g *governor) shortOf() concurrency.Resource {
+	short, _ := g.short.Load().(concurrency.Resource)
 	return short
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"focus/env/reward"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/internal/turn/outline"
 	"focus/rollout"
@@ -41,7 +41,7 @@ func (j *rewardScorer) sample(s rollout.State) (reward.Sample, error) {
 	if s.Settled != nil {
 		out.AgentOutcomes = s.Settled.Agents
 	}
-	if t := tally.LastTransition(s); t != nil {
+	if t := facts.LastTransition(s); t != nil {
 		out.Session = t.Session
 	}
 	out.Notes = outline.Notes(&s, main)

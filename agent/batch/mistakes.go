@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"focus/internal/batch/convert"
+	"focus/internal/batch/facts"
 	"focus/internal/batch/rewind"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/secret"
@@ -103,16 +103,6 @@ func (e *engine) findForCredit(ctx context.Context, a *openGroup) []rewind.Findi
 	return found
 }
 
-// countMistakes adds the mistakes that were found in a group to the counts of the run, if the estimator reads them.
-func (e *engine) countMistakes(a *openGroup) {
-	if !e.CreditsMistakes {
-		return
-	}
-	for _, id := range slices.Sorted(maps.Keys(a.findings)) {
-		a.count.Mistake(a.search.Tree().Task, a.findings[id])
-	}
-}
-
 // markMistakes tells the estimator in which turns each failed rollout has made its mistake.
 func (e *engine) markMistakes(t *search.Tree, found findings, numbers credit.Tree) {
 	if !e.CreditsMistakes {
@@ -135,7 +125,7 @@ func (e *engine) markMistakes(t *search.Tree, found findings, numbers credit.Tre
 // sharedReplies returns how many whole replies a branch has inherited, if it is compared only with its siblings. A
 // mistake in these replies is not the branch's own.
 func sharedReplies(t *search.Tree, end *search.Node) int {
-	from := apartStart(t, end.Expansion)
+	from := facts.ApartStart(t, end.Expansion)
 	if from == nil {
 		return 0
 	}
@@ -153,16 +143,4 @@ func sharedReplies(t *search.Tree, end *search.Node) int {
 // lastTurnOf returns the position of a reply's last segment in the rollout's log of turns.
 func lastTurnOf(r rollout.Reply, s *rollout.State) int {
 	return slices.Index(slices.Collect(s.Turns()), r.Turns[len(r.Turns)-1])
-}
-
-// apartStart returns the last node at which the rollout of an expansion has branched off with [search.Pick].Apart or a
-// hint, or nil.
-func apartStart(t *search.Tree, x search.Expansion) *search.Node {
-	for !x.Apart && x.Hint == nil {
-		if x.From == search.Root {
-			return nil
-		}
-		x = t.Node(x.From).Expansion
-	}
-	return t.Node(x.From)
 }

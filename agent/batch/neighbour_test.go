@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/events"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/throttle"
 	"focus/search"
@@ -47,7 +47,7 @@ func TestRolloutsEndInAWorkerThatKeepsDying(t *testing.T) {
 		ctx := throttle.With(t.Context(), nil)
 		for range 256 {
 			all.Go(func() {
-				at := expansionRun{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
+				at := expansionRun{source: from, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
 				assert.Nil(t, e.attempts(ctx, &at).Failure)
 			})
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"focus/env/reward"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/turn/scoring"
 	"focus/rollout"
 	"focus/search"
@@ -34,7 +34,7 @@ type Applied struct {
 // got None, or empty.
 func (a Applied) AcrossGroups(task rollout.Task, reply string) *BrokenError {
 	// A group with only None looks like a task that the reward does not apply to, so `on_error: zero` leaves it alone.
-	return &BrokenError{What: a.Subject + " gave None", Detail: noneBesideNumbers, Task: tally.DescribeTask(task), Reply: reply, Section: a.Section, OnlySkip: true}
+	return &BrokenError{What: a.Subject + " gave None", Detail: noneBesideNumbers, Task: facts.DescribeTask(task), Reply: reply, Section: a.Section, OnlySkip: true}
 }
 
 // scoreGiver is a reward of a source, or its environment if that gives the rewards.
@@ -113,7 +113,7 @@ func (e *engine) appliedIn(s *source, t *search.Tree) (all []Applied) {
 
 // withReason puts the error with which an environment has ended a rollout, if there is one, in the place of detail.
 func withReason(detail string, end *rollout.State) string {
-	if f := tally.RewardFailure(*end); f != nil && !end.Judged() {
+	if f := facts.RewardFailure(*end); f != nil && !end.Judged() {
 		return f.Detail
 	}
 	return detail

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"focus/agent"
+	"focus/internal/batch/events"
 	"focus/internal/fault/throttle"
 	"focus/internal/host/account"
 	"focus/rollout"
@@ -105,7 +106,7 @@ func (e *engine) planAttempts(ctx context.Context, a *openGroup) (picks int, err
 	defer account.Begin(ctx, account.Methods).End()
 	log := e.Log.Answers(ctx, a.search.Tree().Task.Key(), planBranch)
 	turns, _ := a.Player.Bounds(rollout.State{}, 0)
-	r := retrier{limit: e.Retries, used: a.tries.retries, isFinal: permanent, onRetry: func(error) { a.count.Retry() }}
+	r := retrier{limit: e.Retries, used: a.tries.retries, isFinal: permanent, onRetry: func(error) { a.observer.Observe(events.Retried{}) }}
 	last := r.run(ctx, func(ctx context.Context) error {
 		picks, err = a.planner.Plan(ctx, e.accessTo(a, log), turns)
 		if a.planner.Diverged() {
@@ -161,20 +162,21 @@ func (e *engine) failWhole(ctx context.Context, old *openGroup, f *rollout.Failu
 		e.refuseBrokenMethod(ctx, f)
 	}
 	end := rollout.State{Task: tree.Task, Branch: "0"}.Ended(rollout.StopFailed, f)
+	path := []search.Checkpoint{{State: end}}
 	s, err := search.New(search.NewTree(tree.ID, tree.Task), search.Group{Size: 1}.Strategy(), search.Config{})
 	if err == nil {
 		x, _ := s.Next()
-		err = s.Apply(search.Result{Ticket: x.Ticket, Path: []search.Checkpoint{{State: end}}, Attempt: old.tries.retries + 1, Failure: f})
+		err = s.Apply(search.Result{Ticket: x.Ticket, Path: path, Attempt: old.tries.retries + 1, Failure: f})
 	}
 	if err != nil {
 		e.gaveUp = errors.Join(e.gaveUp, err)
 		e.feed.Done(tree.Task.Key(), ErrDropped)
 		return
 	}
-	a := &openGroup{source: old.source, search: s, planner: old.planner, count: e.Count.Begin(tree.Task.Source), neverScored: old.neverScored}
+	a := &openGroup{source: old.source, search: s, planner: old.planner, observer: e.observe(ctx, old.source, s.Tree()), neverScored: old.neverScored}
 	a.memory = old.memory
-	a.count.Failure(tree.Task, f)
-	a.count.Rollout(end, f)
+	a.observer.Observe(events.TryFailed{Failure: f})
+	a.observer.Observe(events.Expanded{Path: path, Failure: f})
 	e.recordResult(a, &a.breaker.Searches, &a.results.Searches, f)
 	e.open[a] = true
 	e.finish(ctx, a)

@@ -11,7 +11,8 @@ import (
 
 	"focus/agent"
 	"focus/env"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/events"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/secret"
 	"focus/internal/fault/standstill"
@@ -20,7 +21,6 @@ import (
 	"focus/internal/host/pausetime"
 	"focus/internal/resume/replay"
 	"focus/internal/resume/replies"
-	"focus/internal/text/figures"
 	"focus/rollout"
 	"focus/search"
 )
@@ -40,23 +40,21 @@ type expansionRun struct {
 	x      search.Expansion
 	// needsSession says that a reward reads the environment, so the log cannot answer in its place.
 	needsSession bool
-	// count has the counters of the expansion's group, for the summary of the run.
-	count *tally.Counters
-	given *givenStart
+	// observer gets the events of the expansion's group.
+	observer events.GroupObserver
+	given    *givenStart
 	// replies answers the requests to the policy in the current attempt.
 	replies agent.Replies
 	// path has the checkpoints that the current attempt has reached, and estimates has their values.
 	path      []agent.Checkpoint
 	estimates estimates
-	// counted is the number of turns that earlier attempts have added to the counts of the run.
+	// counted is the number of turns that earlier attempts have reported.
 	counted int
 	// run is the context.Context of the whole run, which ends when the run is stopped. The context of an
 	// attempt can end earlier.
 	run context.Context
-	// group is the group that the expansion belongs to. origin says whether its rollout is a probe, or is
-	// compared apart.
+	// group is the group that the expansion belongs to.
 	group    *openGroup
-	origin   figures.Rollout
 	handover replay.Handover
 	// elapsed is the wall time that the rollout has taken before this expansion.
 	elapsed pathTime
@@ -66,12 +64,11 @@ type expansionRun struct {
 	goneBefore int64
 	// hasRoom says that [engine.makeRoom] has already closed the idle sessions for this expansion.
 	hasRoom bool
-	// scoredTokens is the number of tokens that the expansion has scored and added to the counts of the
-	// run, over all attempts.
+	// scoredTokens is the number of tokens that the expansion has scored and reported, over all attempts.
 	scoredTokens int
 	// unused has the background summaries that the current try has not used. Only the last try counts, because it
 	// gets the summaries of earlier ones from the log, and can still use them.
-	unused tally.UnusedSummaries
+	unused events.SummariesUnused
 	// lost says why the session that the expansion took over was given up, or is nil.
 	lost error
 	// stoodStill returns an error if the process has stood still during the current try. repeats counts the tries that
@@ -90,13 +87,13 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 	}
 	at.run = ctx
 	at.handover.Opened = at.opened
-	at.handover.Replayed = at.count.Replayed
+	at.handover.Replayed = func(calls int) { at.observer.Observe(events.Replayed(calls)) }
 	r := retrier{limit: e.Retries, isFinal: permanent, work: at.lane.Work(ctx), successes: &e.successes}
 	r.onRetry = func(err error) {
 		if err != nil {
-			at.count.Failure(at.task, failureOf(ctx, err, "environment"))
+			at.observer.Observe(events.TryFailed{Failure: failureOf(ctx, err, "environment")})
 		}
-		at.count.Retry()
+		at.observer.Observe(events.Retried{})
 		at.discardAttempt()
 		out.Attempt++
 	}
@@ -129,7 +126,9 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 	if at.hasRoom {
 		e.crowding.needRoom.Add(-1)
 	}
-	at.count.UnusedSummaries(at.unused)
+	if at.unused != nil {
+		at.observer.Observe(at.unused)
+	}
 	out.Failure = at.settle(ctx, err)
 	out.Path = at.estimated()
 	out.Cost.WallTime += watch.Elapsed()
@@ -198,14 +197,14 @@ func (at *expansionRun) settle(ctx context.Context, err error) *rollout.Failure 
 	case err != nil:
 		// The rollout fails and has no reward. A 0 would teach the model to avoid what it has not caused.
 		f := failureOf(ctx, err, "environment")
-		at.count.Failure(at.task, f)
+		at.observer.Observe(events.TryFailed{Failure: f})
 		*end = end.Ended(rollout.StopFailed, f)
 		return end.Failure
 	case end.Reason() == rollout.StopFailed:
 		// The player itself has marked the rollout as failed, as when its prompt is too long. Another attempt would end
 		// in the same way.
-		if f := end.Failure; f != nil && !tally.Dropped(f) {
-			at.count.Failure(at.task, f)
+		if f := end.Failure; f != nil && !facts.Dropped(f) {
+			at.observer.Observe(events.TryFailed{Failure: f})
 		}
 		return end.Failure
 	case at.scorer.early:
@@ -232,7 +231,7 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 	defer account.Begin(ctx, account.Player).End()
 	began := time.Now()
 	at.stoodStill = e.standstills.fromNow()
-	x := e.expansion(ctx, at)
+	x := at.request()
 	if x.From != nil {
 		// The cost includes the tool calls of a replay even if a session is taken over instead, because
 		// that can depend on timing.
@@ -293,7 +292,7 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 func (at *expansionRun) countScores(tokens int, cost *search.Cost) {
 	cost.PromptTokens += tokens
 	if tokens > at.scoredTokens {
-		at.count.Scores(tokens - at.scoredTokens)
+		at.observer.Observe(events.TokensScored(tokens - at.scoredTokens))
 		at.scoredTokens = tokens
 	}
 }
@@ -310,10 +309,10 @@ func (at *expansionRun) recordSteps(x *agent.Expansion) *replies.Steps {
 	return x.Log.RecordStepsAfter(stepsName(x.Branch, x.From), stepsName(x.From.Branch, x.From), x.From.Len())
 }
 
-// expansion builds the request that the player gets for one attempt.
-func (e *engine) expansion(ctx context.Context, at *expansionRun) *agent.Expansion {
+// request builds the request that the player gets for one attempt.
+func (at *expansionRun) request() *agent.Expansion {
 	seen := 0
-	tools := at.tools(at.task)
+	step := &events.Stepped{Tools: at.tools(at.task)}
 	x := &agent.Expansion{
 		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: at.replies,
 		Step: func(added []*rollout.Turn) {
@@ -324,14 +323,13 @@ func (e *engine) expansion(ctx context.Context, at *expansionRun) *agent.Expansi
 			// A retry plays the turns of the earlier attempts again, and they must count only once.
 			before := seen
 			seen += len(added)
-			added = added[min(len(added), max(0, at.counted-before)):]
+			step.Turns = added[min(len(added), max(0, at.counted-before)):]
 			at.counted = max(at.counted, seen)
-			at.count.Step(added)
-			at.count.Read(ctx, added, e.decode, tools)
+			at.observer.Observe(step)
 		},
 	}
-	at.unused = tally.UnusedSummaries{}
-	x.Unused = at.unused.Count
+	at.unused = nil
+	x.Unused = func(turns []*rollout.Turn) { at.unused = append(at.unused, turns) }
 	x.Handover = &at.handover
 	x.Hint = at.x.Hint
 	if at.x.From != search.Root {

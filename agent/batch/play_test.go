@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/events"
 	"focus/rollout"
 	"focus/search"
 )
@@ -22,7 +22,7 @@ func (foreign) Bounds(rollout.State, int) (int, int) { return 1, 1 }
 func (foreign) Abilities() Abilities                 { return Abilities{} }
 
 func attempted(t *testing.T, from rollout.State, p foreign) search.Result {
-	at := expansionRun{source: &source{Source: &Source{Player: p}}, count: &tally.Counters{}, from: from, x: search.Expansion{Pick: search.Pick{From: 1}, Branch: "1"}}
+	at := expansionRun{source: &source{Source: &Source{Player: p}}, observer: events.DiscardGroup{}, from: from, x: search.Expansion{Pick: search.Pick{From: 1}, Branch: "1"}}
 	return *(&engine{}).attempts(t.Context(), &at)
 }
 

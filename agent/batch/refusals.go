@@ -3,7 +3,7 @@ package batch
 import (
 	"cmp"
 
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/rollout"
 )
 
@@ -49,5 +49,5 @@ func (b *Breaker[G]) RefusalsAtEnd() error {
 }
 
 func (r Refusals) gaveUp() error {
-	return &GaveUpError{Refused: r.Count, Last: &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.RefusedRequest, Detail: r.First}}
+	return &GaveUpError{Refused: r.Count, Last: &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: facts.RefusedRequest, Detail: r.First}}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/rollout"
 )
 
@@ -28,9 +28,9 @@ func TestWhenRefusalsStopAJob(t *testing.T) {
 			// A worker sends the results of a group to the owner of the run.
 			group := Results{Plays: Streak{Good: c.good}}
 			for range c.refused {
-				group.Plays.add("t", &rollout.Failure{Cause: tally.RefusedRequest, Detail: "logit_bias"})
+				group.Plays.add("t", &rollout.Failure{Cause: facts.RefusedRequest, Detail: "logit_bias"})
 			}
-			b := NewBreaker[string](GiveUp{After: c.limit}, &tally.Tally{})
+			b := NewBreaker[string](GiveUp{After: c.limit}, Earlier{})
 			b.Add("t", group, nil)
 			assert.NoError(t, b.Tripped())
 			assert.Equal(t, c.atOnce, b.TooManyRefusals() != nil)

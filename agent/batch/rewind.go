@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"focus/internal/batch/events"
 	"focus/internal/batch/rewind"
 	"focus/internal/host/account"
 	"focus/search"
@@ -34,17 +35,12 @@ func (e *engine) findMistakes(ctx context.Context, a *openGroup) {
 func (e *engine) rewind(ctx context.Context, a *openGroup, found []rewind.Finding) {
 	ends, _ := a.search.Failed()
 	a.remember(ends, found)
+	a.observer.Observe(events.Rewound(found))
 	var mistakes []search.Mistake
 	for _, f := range found {
-		a.count.Finding(a.search.Tree().Task, f)
 		if f.Cause == "" {
 			mistakes = append(mistakes, search.Mistake{End: ends[f.Of].ID, Turn: f.Turn, Note: f.Note})
 		}
-	}
-	if e.Strategy.RewindsUntilSolved() {
-		a.count.Rewound(min(1, len(mistakes)))
-	} else {
-		a.count.Rewound(len(mistakes))
 	}
 	if !e.recordJudge(ctx, a, found) {
 		// The run is cancelled, and drops the group when it ends.

@@ -3,7 +3,6 @@ package batch
 import (
 	"cmp"
 
-	"focus/internal/batch/tally"
 	"focus/internal/host/concurrency"
 	"focus/internal/host/hostlimit"
 )
@@ -42,7 +41,7 @@ type room struct {
 
 	// fits is the estimated number of rollouts that fit on the machine. short is the resource that limits it, if any.
 	fits  int
-	short tally.Resource
+	short concurrency.Resource
 }
 
 // resourceUse tracks how much of one resource of the machine, such as memory, the rollouts use.
@@ -74,21 +73,21 @@ func (r *room) measure(u hostlimit.Usage, inFlight int) {
 	r.busiest = max(r.busiest, inFlight)
 	r.fits = concurrency.Most
 	r.short = ""
-	r.lower(r.memory.fitting(u.Memory, r.busiest, r.weight.leastBytes()), tally.Memory)
+	r.lower(r.memory.fitting(u.Memory, r.busiest, r.weight.leastBytes()), concurrency.Memory)
 	if r.weight == Light {
 		// Light rollouts are limited only by memory, because the policy keeps its connections within the
 		// limit of open files.
 		return
 	}
-	r.lower(r.files.fitting(u.Files, r.busiest, 1), tally.OpenFiles)
+	r.lower(r.files.fitting(u.Files, r.busiest, 1), concurrency.OpenFiles)
 	if r.weight == OwnProcesses {
-		r.lower(r.processes.fitting(u.Processes, r.busiest, 1), tally.Processes)
+		r.lower(r.processes.fitting(u.Processes, r.busiest, 1), concurrency.Processes)
 		r.lower(maxWithProcesses, "")
 	}
 	// What a few rollouts take says little about many, so their number at most doubles until the next measurement.
 	r.lower(2*r.busiest, "")
 	if u.Memory.Free < r.reserve {
-		r.lower(0, tally.Memory)
+		r.lower(0, concurrency.Memory)
 	}
 }
 
@@ -102,7 +101,7 @@ func (r *room) guess() {
 }
 
 // lower limits the number of rollouts that fit to n, and records the resource that is short. A lower estimate stays.
-func (r *room) lower(n int, short tally.Resource) {
+func (r *room) lower(n int, short concurrency.Resource) {
 	if n < r.fits {
 		r.fits = n
 		r.short = short

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/batch/tally"
+	"focus/internal/host/concurrency"
 	"focus/internal/host/hostlimit"
 )
 
@@ -14,11 +14,11 @@ func TestCommandsTakeHalfOfEachResource(t *testing.T) {
 	for name, c := range map[string]struct {
 		megabytes, processes, files int64
 		fits                        int
-		short                       tally.Resource
+		short                       concurrency.Resource
 	}{
-		"memory":     {60_000, plenty, plenty, 300, tally.Memory},
-		"processes":  {plenty, 4000, plenty, 200, tally.Processes},
-		"open files": {plenty, plenty, 1000, 125, tally.OpenFiles},
+		"memory":     {60_000, plenty, plenty, 300, concurrency.Memory},
+		"processes":  {plenty, 4000, plenty, 200, concurrency.Processes},
+		"open files": {plenty, plenty, 1000, 125, concurrency.OpenFiles},
 		"plenty":     {plenty, plenty, plenty, 400, ""},
 	} {
 		r := room{weight: OwnProcesses}

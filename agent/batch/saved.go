@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"focus/internal/batch/events"
 	"focus/internal/resume/outside"
 	"focus/internal/resume/replies"
 	"focus/rollout"
@@ -42,7 +43,7 @@ func (e *engine) restart(ctx context.Context, a *openGroup) {
 func (e *engine) forget(a *openGroup) {
 	delete(e.open, a)
 	a.release()
-	e.Count.Cancel(a.count)
+	a.observer.Observe(events.Forgotten{})
 }
 
 // discardSpent deletes the saved files of the checkpoints from which the search will not start again. It keeps

@@ -16,6 +16,7 @@ import (
 	"focus/agent"
 	"focus/agent/batch"
 	"focus/dataset"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/resume/replies"
@@ -168,11 +169,12 @@ func (s *script) Play(_ context.Context, x agent.Expansion) (_ []agent.Checkpoin
 
 // job has the settings that a case can change. It is also the feed and the sink of its one task.
 type job struct {
-	config batch.Config
-	source batch.Source
-	credit credit.Estimator
-	script script
-	task   rollout.Task
+	config  batch.Config
+	adviser adviser.Adviser
+	source  batch.Source
+	credit  credit.Estimator
+	script  script
+	task    rollout.Task
 
 	fed  bool
 	rows dataset.Rows
@@ -197,7 +199,7 @@ func (*job) Flush() error                       { return nil }
 func (j *job) Write(g batch.Group) error {
 	j.rows = g.Rows
 	j.failure = g.Failure
-	j.count = g.Count
+	j.count = adviser.ReportOf(g.Report).Count
 	return nil
 }
 
@@ -211,11 +213,12 @@ func play(t *testing.T, edges tree, with ...setting) *job {
 	t.Helper()
 	j := &job{task: rollout.Task{ID: "t"}, script: script{left: slices.Clone(edges)}}
 	j.source.Player = &j.script
+	j.adviser.Count = tally.TotalsFrom(tally.Tally{})
 	j.credit = credit.Estimator{Method: credit.Chain{Base: credit.BaseDrGRPO}, Options: credit.DefaultOptions()}
 	j.config = batch.Config{
 		Sources:  map[string]*batch.Source{"": &j.source},
 		Strategy: search.Strategy{Name: "script", Passes: []search.Pass{{Allocator: &j.script}}},
-		Policy:   scripted.New(scripted.Say("unused")), Count: tally.TotalsFrom(tally.Tally{}),
+		Policy:   scripted.New(scripted.Say("unused")), Observer: &j.adviser,
 		Concurrency: 1, Retries: 1, OutageWait: &blame.OutageWait{Limit: time.Minute},
 		FlushAfter: func() time.Duration { return 0 },
 		Worker:     true, // or a failure in the only group would stop the job

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"focus/internal/batch/events"
 	"focus/internal/host/account"
 	"focus/rollout"
 	"focus/search"
@@ -59,9 +60,9 @@ func (e *engine) timedAttempts(ctx context.Context, at *expansionRun) (*search.R
 	return result, pathTime{account.Add(w.seconds, 1, clock.Seconds()), time.Now()}
 }
 
-// countSeconds adds the times of a group's rollouts to the counts of the run, and returns them by each rollout's last
+// reportSeconds reports the times of a group's rollouts to the observer, and returns them by each rollout's last
 // node. No expansion of the group may be playing.
-func (e *engine) countSeconds(a *openGroup) map[int32]rollout.Seconds {
+func (a *openGroup) reportSeconds() map[int32]rollout.Seconds {
 	tree := a.search.Tree()
 	shared := a.times.shared.Seconds()
 	all := map[int32]rollout.Seconds{}
@@ -69,9 +70,8 @@ func (e *engine) countSeconds(a *openGroup) map[int32]rollout.Seconds {
 		if !n.State.Done() {
 			continue
 		}
-		s := account.Add(a.times.elapsedByTicket[n.Expansion.Ticket].seconds, 1, shared)
-		a.count.Timed(e.Seed.Rollout(tree.Task, n.State.Branch), s)
-		all[int32(n.ID)] = s
+		all[int32(n.ID)] = account.Add(a.times.elapsedByTicket[n.Expansion.Ticket].seconds, 1, shared)
 	}
+	a.observer.Observe(events.Timed(all))
 	return all
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/events"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/throttle"
 	"focus/internal/resume/replies"
@@ -37,7 +37,7 @@ func TestAShortageUsesNoRetry(t *testing.T) {
 					}
 					return []agent.Checkpoint{{State: *x.From}}, nil
 				})}}
-				at := expansionRun{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
+				at := expansionRun{source: from, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
 				failure := (&engine{}).attempts(throttle.With(t.Context(), nil), &at).Failure
 				if !c.stopsJob {
 					assert.Nil(t, failure)
@@ -62,7 +62,7 @@ func playWatched(t *testing.T, see func(agent.Expansion)) {
 		see(x)
 		return []agent.Checkpoint{{State: *x.From}}, nil
 	})}}
-	at := expansionRun{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
+	at := expansionRun{source: from, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
 	require.Nil(t, e.attempts(t.Context(), &at).Failure)
 	log.Finish(at.task.Key())
 }

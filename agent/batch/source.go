@@ -6,7 +6,8 @@ import (
 
 	"focus/agent"
 	"focus/env"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/events"
+	"focus/internal/batch/facts"
 	"focus/internal/batch/teacher"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/throttle"
@@ -21,10 +22,6 @@ type Source struct {
 	Player Player
 	// Rewards are the job's rewards. If there are any, they replace the rewards of the environment.
 	Rewards []Reward
-	// DropsEnvReward says that the job has its own rewards, and that none of them reads the reward of the environment.
-	DropsEnvReward bool
-	// EnvFindsAnswer says that a reward above 0 proves that the environment has read the replies rightly.
-	EnvFindsAnswer bool
 	// EnvOnError and EnvSection are to the environment what [Reward].OnError and Section are to a reward. EnvSection is
 	// empty for a built-in environment, which never stops the job.
 	EnvOnError, EnvSection string
@@ -99,38 +96,33 @@ func (s *Source) Bound(from *search.Node, p search.Pick) search.Cost {
 // source is a [Source] together with its state while the engine runs: its breaker, its sessions and its rewards so far.
 type source struct {
 	*Source
-	// can is read at the first task, which sets hasBegun. Until then, a source may still wait for its player.
-	can      Abilities
-	hasBegun bool
-	scorer   rewardScorer
-	breaker  *Breaker[*openGroup]
+	// can and described are set at the first task. Until then, a source may still wait for its player.
+	can       Abilities
+	described *events.Source
+	scorer    rewardScorer
+	breaker   *Breaker[*openGroup]
 	// lane lets fewer rollouts play at once when the host runs short of resources, or when rollouts make
 	// each other fail.
 	lane     throttle.Lane
 	sessions sessions
 	openings openings
-	// firstValues has what each reward gave to its first groups; see [source.recordFirstValues].
-	firstValues []watchedReward
 	workingRewards
 }
 
 // workingRewards has the names of the rewards that have given a value without an error. Only the goroutine of the engine may use it.
 type workingRewards map[string]bool
 
-// open builds the running state of a source. before has the source's counts from before the run was resumed.
-func (c Config) open(s *Source, before *tally.Tally) *source {
+// open builds the running state of a source.
+func (c Config) open(s *Source, before Earlier) *source {
 	names := workingRewards{}
-	for name, r := range before.Rewards {
-		names[name] = r.Scored > r.AsZero
+	for _, name := range before.Rewards {
+		names[name] = true
 	}
 	out := &source{
 		Source: s, workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
 		scorer:  rewardScorer{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*openGroup](c.GiveUp, before),
-
-		firstValues: make([]watchedReward, len(s.Rewards)+1),
 	}
-	out.scorer.warnings = c.Warnings
 	out.scorer.zeroesEnv = s.EnvOnError == scoring.OnErrorZero
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
 	return out
@@ -139,7 +131,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 // rewardFailure says why the reward of a rollout cannot be trusted, or is nil. An error that is scored 0
 // counts too as long as that reward has never worked, because then the job is the likely cause.
 func (w workingRewards) rewardFailure(end rollout.State) *rollout.Failure {
-	f := tally.RewardFailure(end)
+	f := facts.RewardFailure(end)
 	for _, p := range end.Parts {
 		// The failure of a reward that is only recorded counts only if its service is down. The job waits for that
 		// service, because a filter or an estimator may read the values.
@@ -163,7 +155,7 @@ func (w workingRewards) failure(t *search.Tree) (worst *rollout.Failure) {
 		if f == nil && n.State.Done() {
 			f = w.rewardFailure(n.State)
 		}
-		if f != nil && !tally.Dropped(f) && (worst == nil || playedAgain(f)) {
+		if f != nil && !facts.Dropped(f) && (worst == nil || playedAgain(f)) {
 			worst = f
 		}
 	}

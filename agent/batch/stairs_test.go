@@ -18,6 +18,7 @@ import (
 	"focus/agent/batch"
 	"focus/env"
 	"focus/env/remote"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/resume/replies"
@@ -129,7 +130,7 @@ func (*climbed) Done(rollout.TaskID, error) {}
 func (*climbed) Flush() error               { return nil }
 
 func (c *climbed) Write(g batch.Group) error {
-	c.count.Add(&g.Count)
+	c.count.Add(&adviser.ReportOf(g.Report).Count)
 	for _, s := range g.Rows.Samples {
 		c.rows[string(s.SampleID)] = fmt.Sprint(s.Branch, rollout.NewTokens(s.TokenIDs...).Hash(), *cmp.Or(s.Reward, new(-1.0)), s.Valid)
 	}
@@ -180,7 +181,7 @@ func (s stairs) run(t *testing.T) *climbed {
 		began := time.Now()
 		require.NoError(t, batch.Run(ctx, batch.Config{
 			Sources:  map[string]*batch.Source{"": {Player: climber{a, service.Abilities(), s.alwaysReplays}}},
-			Strategy: s.strategy, Policy: model, Log: log, Credit: batch.CreditOf(plain.Estimate), Count: tally.TotalsFrom(tally.Tally{}),
+			Strategy: s.strategy, Policy: model, Log: log, Credit: batch.CreditOf(plain.Estimate), Observer: &adviser.Adviser{Count: tally.TotalsFrom(tally.Tally{})},
 			Concurrency: cmp.Or(s.concurrency, 16), LimitsSessions: s.concurrency > 0, Retries: 1, Worker: true,
 			OutageWait: &blame.OutageWait{Limit: time.Minute}, FlushAfter: func() time.Duration { return 0 },
 		}, c, c))

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"focus/dataset"
+	"focus/internal/batch/events"
+	"focus/internal/batch/facts"
 	"focus/rollout"
 	"focus/search"
 )
@@ -18,19 +20,11 @@ type builtGroup struct {
 
 // write passes a finished group to the writer.
 func (e *engine) write(a *openGroup) {
-	if e.Strategy.Inner() {
-		a.count.TreeEnded()
-	}
-	a.count.Start(len(a.given.start.Given), a.given.skipped)
-	if len(a.given.start.Given) == 0 {
-		a.count.Task(taskOf(a.search.Tree(), e.Strategy.SolvedAbove()))
-	}
-	a.countSurvivors(e.Strategy.SolvedAbove())
-	seconds := e.countSeconds(a)
-	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: cmp.Or(a.creditFailure, a.failure(a.search.Tree()))}
+	seconds := a.reportSeconds()
+	a.observer.Observe(events.Finished{Nodes: a.converted.Nodes, Given: len(a.given.start.Given), Skipped: a.given.skipped})
+	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Results: a.results, Failure: cmp.Or(a.creditFailure, a.failure(a.search.Tree()))}
 	g.Scored = a.times.scored
 	g.Applied = e.appliedIn(a.source, g.Tree)
-	valued := a.recordFirstValues(g.Tree)
 	one := make(chan builtGroup, 1)
 	// The replies reach the file before the rows do, so that a run never has rows without their replies.
 	e.Log.Finish(g.Task.Key())
@@ -40,17 +34,31 @@ func (e *engine) write(a *openGroup) {
 		g.Rows, err = a.buildRows()
 		g.Rows.Seconds = seconds
 		a.markAnswer(g.Rows)
-		g.FirstValues = a.valuesOf(g.Tree, valued)
+		g.Report = a.observer.Report()
 		release(g.Tree)
 		a.given.release()
 		one <- builtGroup{g, err}
 	}()
 }
 
+// markAnswer marks the last training sequence of the rollout that a user's search has returned as its answer.
+func (a *openGroup) markAnswer(rows dataset.Rows) {
+	answering, ok := a.planner.(interface{ Answer() search.NodeID })
+	if !ok {
+		return
+	}
+	for _, s := range rows.Samples {
+		if s.IsLastRow && s.Branch[len(s.Branch)-1] == answering.Answer() {
+			s.Info.Volatile = cmp.Or(s.Info.Volatile, &dataset.VolatileInfo{})
+			s.Info.Volatile.Returned = true
+		}
+	}
+}
+
 // hasReward reports whether a rollout of the tree has a reward.
 func hasReward(t *search.Tree) bool {
 	for n := range t.Leaves() {
-		if _, ok := n.State.Reward(); ok && finished(n) {
+		if _, ok := n.State.Reward(); ok && facts.Finished(n) {
 			return true
 		}
 	}
@@ -92,11 +100,12 @@ func (e *engine) writeAll(sink Sink) (err error) {
 		switch {
 		case one != nil:
 			b := <-one
+			err = cmp.Or(err, e.unheededWarning())
 			if err == nil {
 				err = b.writeTo(sink)
 			}
 			if err != nil {
-				e.Count.Dropped.Add(1)
+				e.observer().Observe(events.Unwritten{})
 				e.feed.Done(b.Task.Key(), err)
 				break
 			}

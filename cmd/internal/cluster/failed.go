@@ -8,6 +8,7 @@ import (
 
 	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/adviser"
 	"focus/rollout"
 )
 
@@ -162,7 +163,7 @@ func (p *ownerRun) due(now time.Time) (due []*failedGroup, err error) {
 		machineSuspected := p.GiveUp.After >= 0 && len(s.proven) > 0 && !s.proven[f.from]
 		switch {
 		case machineSuspected && idle:
-			err = &batch.GaveUpError{InARow: f.Count.Finished, Last: f.Failure}
+			err = &batch.GaveUpError{InARow: adviser.ReportOf(f.Report).Count.Finished, Last: f.Failure}
 		case machineSuspected:
 			// The group waits. Its worker may yet prove itself, or another one may join.
 		case f.due || idle:

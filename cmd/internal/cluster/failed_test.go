@@ -11,7 +11,6 @@ import (
 	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
-	"focus/internal/batch/tally"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -53,7 +52,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p := &ownerRun{Owner: NewOwner(Config{}), feedEnded: true}
 			p.Concurrency, p.Strategy.Rollouts = 2, 2
-			p.sources[""] = source{batch.NewBreaker[rollout.TaskID](batch.GiveUp{After: 100}, &tally.Tally{}), map[*rundir.Worker]bool{}}
+			p.sources[""] = source{batch.NewBreaker[rollout.TaskID](batch.GiveUp{After: 100}, batch.Earlier{}), map[*rundir.Worker]bool{}}
 			for _, step := range c.steps {
 				g := batch.Group{Task: rollout.Task{ID: rollout.TaskID(step[1:2])}, Results: results[step[2]]}
 				m := p.join(hello{Member: step[:1], Name: step[:1]}, time.Now())
@@ -81,7 +80,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 
 func TestTheOwnerOfATrainingGivesUpAfterFourBadTasks(t *testing.T) {
 	p := &ownerRun{Owner: NewOwner(Config{})}
-	p.sources[""] = source{batch.NewBreaker[rollout.TaskID](batch.GiveUp{After: 100}, &tally.Tally{}), map[*rundir.Worker]bool{}}
+	p.sources[""] = source{batch.NewBreaker[rollout.TaskID](batch.GiveUp{After: 100}, batch.Earlier{}), map[*rundir.Worker]bool{}}
 	broke := batch.Results{Plays: batch.Streak{Good: 2}, Rewards: batch.Streak{Failed: 2}}
 	for _, id := range []rollout.TaskID{"1", "2", "3", "4"} {
 		assert.NoError(t, p.atRest(), "before task %s", id)

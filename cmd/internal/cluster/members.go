@@ -54,7 +54,7 @@ func (o *Owner) enrol(h hello) (w *welcome) {
 		o.join(h, time.Now())
 		w = new(o.play.welcome)
 		w.Member = h.Member
-		w.Before = withoutRewards(o.play.Count.Tally())
+		w.Before = withoutRewards(o.play.Adviser.Count.Tally())
 		w.Orders = o.orders
 		w.Orders.Version = o.job.Model.Policy.Version()
 		if w.Orders.Trained != nil {
@@ -104,8 +104,8 @@ func (o *Owner) noteStatus(m *member, s status) {
 	o.showNotices(s.Notices)
 	o.takeWarnings(s.Warnings)
 	for _, at := range s.Moments {
-		if !o.orders.Over && o.play.Sample != nil {
-			o.play.Sample(at.Moment, at.For)
+		if !o.orders.Over && o.play.Adviser.Sample != nil {
+			o.play.Adviser.Sample(at.Moment, at.For)
 		}
 	}
 	if s.Broken != nil && o.play != nil {

@@ -9,6 +9,7 @@ import (
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -171,10 +172,9 @@ type delivery struct {
 type result struct {
 	Rows     dataset.Rows
 	Unplayed string
-	Count    tally.Tally
+	Report   adviser.Report
 	Replies  replies.Entries
 	Results  batch.Results
-	Values   []batch.RewardValues
 	Applied  []batch.Applied
 	Failure  *failure
 	// Warnings has the warning of the worker that stops the job, if there is one.

@@ -35,10 +35,10 @@ func TestAWorkerHasToSeeItsRewardsWork(t *testing.T) {
 	t.Parallel()
 	o, _ := startOwner(t, Config{Listen: "127.0.0.1:0"}, plan(nil), job.Options{})
 	worked := map[string]tally.RewardCount{"score": {Scored: 1}}
-	o.play.Count.Add(&tally.Tally{Finished: 1, Rewards: worked, Sources: map[string]*tally.Tally{"a": {Rewards: worked}}})
+	o.play.Adviser.Count.Add(&tally.Tally{Finished: 1, Rewards: worked, Sources: map[string]*tally.Tally{"a": {Rewards: worked}}})
 	w := o.enrol(hello{})
 	assert.Equal(t, []int{1, 0, 0}, []int{w.Before.Finished, len(w.Before.Rewards), len(w.Before.Sources["a"].Rewards)})
-	assert.Equal(t, worked, o.play.Count.Tally().Sources["a"].Rewards)
+	assert.Equal(t, worked, o.play.Adviser.Count.Tally().Sources["a"].Rewards)
 	must(o.answer(t.Context(), status{Member: w.Member, State: stateLeft}))
 }
 

@@ -59,7 +59,7 @@ func (o *Owner) Play(ctx context.Context, s job.Shared) error {
 	p := &ownerRun{Owner: o, Shared: s, wrote: make(alarm, 1), written: map[rollout.TreeID]bool{}, urlsFile: o.job.Plan.PolicyKey("urls_file").String()}
 	maps.Copy(p.written, s.Trees())
 	for name := range s.Sources {
-		o.sources[name] = source{batch.NewBreaker[rollout.TaskID](s.GiveUp, s.Before(name)), map[*rundir.Worker]bool{}}
+		o.sources[name] = source{batch.NewBreaker[rollout.TaskID](s.GiveUp, s.Before[name]), map[*rundir.Worker]bool{}}
 	}
 	serving, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
@@ -169,7 +169,7 @@ func (p *ownerRun) borrowWorkers() (err error) {
 func (p *ownerRun) finish() (err error) {
 	p.order(func(all *orders) {
 		all.Over = true
-		p.Count.Dropped.Add(int64(p.held))
+		p.Adviser.Count.Dropped.Add(int64(p.held))
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()

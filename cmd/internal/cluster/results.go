@@ -10,6 +10,7 @@ import (
 	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/adviser"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
@@ -87,7 +88,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 	}
 	p.takeWarnings(r.Warnings)
 	p.Log.Import(task.Key(), r.Replies)
-	g := batch.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Count: r.Count, Results: r.Results, FirstValues: r.Values, Failure: r.Failure.restored()}
+	g := batch.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Report: new(r.Report), Results: r.Results, Failure: r.Failure.restored()}
 	g.Applied = r.Applied
 	writeNow := false
 	p.change(func() { writeNow = p.recordResult(m, g) })
@@ -102,14 +103,15 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 
 // writeFrom counts and writes the group of a worker. The caller holds p.writing.
 func (p *ownerRun) writeFrom(w *rundir.Worker, g batch.Group) error {
-	p.Count.Add(&g.Count)
+	count := &adviser.ReportOf(g.Report).Count
+	p.Adviser.Count.Add(count)
 	if err := p.write(g); err != nil {
 		return p.refuse(w, g.Task, err)
 	}
 	p.change(func() {
 		w.Groups++
-		w.Rollouts += g.Count.Finished
-		w.Tokens += g.Count.Tokens
+		w.Rollouts += count.Finished
+		w.Tokens += count.Tokens
 	})
 	return nil
 }
@@ -164,7 +166,7 @@ func (p *ownerRun) writeFailed(key rollout.TaskID) {
 	// It is a failure of the infrastructure, so the rollouts have no reward. They are not scored 0.
 	f := blame.Failure(blame.Infrastructure, causeWorkerDied, fmt.Errorf("%d workers died while they played this task, the last %d with no other", failAfter, failAfter-suspectAfter))
 	tree := dataset.Tree{ID: p.Seed.Tree(e.Task), Group: p.Seed.Group(e.Task), Task: e.Task, Nodes: []dataset.Checkpoint{{Parent: dataset.NoParent}}}
-	count := p.Count.Begin(e.Source)
+	count := p.Adviser.Count.Begin(e.Source)
 	for i := range max(1, p.Strategy.Rollouts) {
 		end := rollout.State{Task: e.Task, Branch: strconv.Itoa(i)}.Ended(rollout.StopFailed, f)
 		tree.Nodes = append(tree.Nodes, dataset.Checkpoint{State: end, Rollout: p.Seed.Rollout(e.Task, end.Branch), Attempt: failAfter})
@@ -173,7 +175,7 @@ func (p *ownerRun) writeFailed(key rollout.TaskID) {
 	}
 	rows, err := dataset.Build(tree)
 	if err == nil {
-		err = p.write(batch.Group{Task: e.Task, Rows: rows, Count: p.Count.End(count)})
+		err = p.write(batch.Group{Task: e.Task, Rows: rows, Report: &adviser.Report{Count: p.Adviser.Count.End(count)}})
 	}
 	p.fail(err)
 }
@@ -221,7 +223,7 @@ func (p *ownerRun) takeBack(ctx context.Context, r returned) (none, error) {
 		}
 	})
 	if lost != nil {
-		p.Count.Dropped.Add(1)
+		p.Adviser.Count.Dropped.Add(1)
 		p.Feed.Done(key, lost)
 	}
 	return none{}, nil

@@ -164,11 +164,11 @@ func (s *session) fetch(ctx context.Context, dir string, files []file) error {
 
 // play runs the engine until the session ends or the engine gives up.
 func (s *session) play(ctx context.Context, j *workerJob) error {
-	c := j.Engine
+	c := j.Engine.Config
 	c.Worker = true
 	c.Log.UsePictures(s.pictures) // only one store can know which files are in use
 	c.Demand = s.demand
-	c.Sample = func(m tally.Moment, d time.Duration) {
+	j.Engine.Adviser.Sample = func(m tally.Moment, d time.Duration) {
 		s.change(func() { s.moments = append(s.moments, moment{m, d}) })
 	}
 	if s.policy == nil {

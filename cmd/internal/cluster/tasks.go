@@ -9,6 +9,7 @@ import (
 
 	"focus/agent/batch"
 	"focus/cmd/internal/cluster/queue"
+	"focus/internal/batch/adviser"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/secret"
 	"focus/internal/resume/replies"
@@ -182,7 +183,7 @@ func (t *tasks) Write(g batch.Group) error {
 	ctx := t.sending
 	q := t.s.queue
 	key := g.Task.Key()
-	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Count: g.Count, Results: g.Results, Values: g.FirstValues, Applied: g.Applied}
+	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Report: *adviser.ReportOf(g.Report), Results: g.Results, Applied: g.Applied}
 	if f := g.Failure; f != nil {
 		r.Failure = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Plan.Hiding(ctx)).Scrub(f.Detail), Verdict: blame.Of(f)}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/tally"
@@ -19,7 +18,7 @@ const workerLogLimit rundir.SizeLimit = 1 << 30
 // workerJob is a job that a worker has opened.
 type workerJob struct {
 	*job.Live
-	Engine batch.Config
+	Engine job.Engine
 }
 
 // open opens the job on a worker. It refuses other code or another model than the owner's. before has the
@@ -40,7 +39,7 @@ func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, 
 	// The log of replies keeps the header of the start, but the policy must be the one that the owner has now.
 	now := a.Part
 	now.Header.Model = cmp.Or(at.Adapter, a.Header.Model)
-	var c batch.Config
+	var c job.Engine
 	err = errors.Join(now.Same(l), a.hasVariables(ctx, l.Python()))
 	if err == nil {
 		c, err = a.Begin(ctx, l, at.Dir, workerLogLimit, before)
@@ -53,7 +52,7 @@ func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, 
 
 // Progress returns what the worker's groups do not count.
 func (a *workerJob) Progress() rundir.Progress {
-	p := rundir.Progress{InFlight: a.Engine.Count.InFlight.Load(), Replies: a.Engine.Log.Counts()}
+	p := rundir.Progress{InFlight: a.Engine.Adviser.Count.InFlight.Load(), Replies: a.Engine.Log.Counts()}
 	a.AddServers(&p, a.Engine.OutageWait)
 	return p
 }

@@ -55,7 +55,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	printed := secret.Log(ctx, rundir.Printed(o.Out, l.Plan.Config.Output.SizeLimit()))
 	l.python.LogTo(printed)
 	l.closers.addForLast(printed.Close)
-	r.count = tally.TotalsFrom(r.files.Counts.Tally)
+	r.adviser = l.newAdviser(tally.TotalsFrom(r.files.Counts.Tally))
 	r.started = time.Now()
 	return r, nil
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/foldcheck"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
@@ -117,7 +117,7 @@ func TestAFullContextReplacesTheWarningOfAConstantRewardOnlyIfItGetsItsOwn(t *te
 	for finished, want := range map[int]string{64: "64 of 64 rollouts ended at the limit context_full", 1000: "the environment gave 0"} {
 		r, shown := warningRun(t)
 		for range 8 {
-			r.constantRewards.Add(batch.Group{Count: full(8, 8).Tally, FirstValues: []batch.RewardValues{{Rollouts: 8, OfEnv: true}}})
+			r.constantRewards.Add(rollout.Task{}, &adviser.Report{Count: full(8, 8).Tally, FirstValues: []adviser.RewardValues{{Rollouts: 8, OfEnv: true}}})
 		}
 		r.Evaluates = true // it then needs no files
 		r.outageWait = new(blame.OutageWait)

@@ -22,6 +22,7 @@ import (
 	"focus/dataset"
 	"focus/dataset/taskfile"
 	"focus/env"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
@@ -52,6 +53,8 @@ type Driven struct {
 	// TasksHash is a hash of the tasks and their order. The number of epochs does not change it.
 	TasksHash string
 
+	// Adviser observes the engine.
+	Adviser *adviser.Adviser
 	// CountRest counts a task that tasks.max_rest leaves out of an epoch.
 	CountRest func()
 	// ReportTrainer gives the summary the trainer's share of the time so far.
@@ -93,6 +96,7 @@ func (t Trainer) play(ctx context.Context, r *running, f *feed, c batch.Config) 
 		Dir:           r.Out,
 		Metadata:      r.metadata,
 		TasksHash:     rollout.DeriveID(l.Sources.fingerprint(), l.Schedule.Order().Hash()),
+		Adviser:       r.adviser,
 		CountRest:     func() { r.rested.Add(1) },
 		ReportTrainer: r.timeAccount.setTrainer,
 		feed:          f,

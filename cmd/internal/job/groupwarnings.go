@@ -6,6 +6,7 @@ import (
 
 	"focus/agent/batch"
 	"focus/dataset"
+	"focus/internal/batch/adviser"
 	"focus/internal/fault/notice"
 )
 
@@ -18,8 +19,9 @@ func (l *Live) warnOfGroup(g batch.Group) {
 		channel.Warn(notice.FinishMissing, "the policy has returned a reply without Completion.Finish, so its tool calls cannot run, and focus cannot tell whether it is truncated. "+
 			"Set rollout.FinishStop or rollout.FinishLength")
 	}
-	channel.WarnAbout(notice.ProgramAgents, "misnamed", g.Count.MisnamedAgent())
-	if g.Count.Notes.LostTask > 0 {
+	count := &adviser.ReportOf(g.Report).Count
+	channel.WarnAbout(notice.ProgramAgents, "misnamed", count.MisnamedAgent())
+	if count.Notes.LostTask > 0 {
 		channel.Warn(notice.TaskLost, fmt.Sprintf("task %s: a context manager has removed the task, so the model went on without it. "+
 			"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model needs no task there, write `warnings: {task-lost: ignore}`", g.Task.ID))
 	}

@@ -19,7 +19,7 @@ import (
 	"focus/env"
 	single "focus/env/reply"
 	"focus/env/reward"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/config"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -236,7 +236,7 @@ func TestTimeLimitIsNoBrokenReward(t *testing.T) {
 	s := rollout.NewState(rollout.Task{}, nil, nil, nil).WithTurn(&rollout.Turn{Transition: &rollout.Transition{
 		Done: true, Stop: rollout.StopTimeLimit, Failure: &rollout.Failure{Class: rollout.FailureTask, Cause: env.CauseTimeLimit},
 	}})
-	require.Nil(t, tally.RewardFailure(s))
+	require.Nil(t, facts.RewardFailure(s))
 }
 
 // silent is a policy that was written before there were rewards.

@@ -13,7 +13,7 @@ import (
 	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/wiring"
 	"focus/internal/client/child"
 	"focus/internal/config"
@@ -204,26 +204,23 @@ func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
 // Close closes everything that the job has opened.
 func (l *Live) Close() error { return l.closers.close() }
 
-// engine returns the configuration with which the engine plays the job, given its log of replies and its counters.
-func (l *Live) engine(log *replies.Log, count *tally.Totals) batch.Config {
+// engine returns the configuration with which the engine plays the job, given its log of replies and its adviser.
+func (l *Live) engine(log *replies.Log, a *adviser.Adviser) batch.Config {
 	run := l.Plan.Config.Run
 	c := batch.Config{
 		Seed:        l.Plan.seed(),
 		Sources:     map[string]*batch.Source{},
 		Strategy:    l.Algorithm.Strategy,
 		Credit:      l.Algorithm.credit(l.Sources),
-		Method:      l.Algorithm.Estimate.Method,
-		Weighting:   cmp.Or(l.Algorithm.Estimate.Options, &credit.Options{}).Weighting,
 		Values:      l.Algorithm.values(log, l.Sources),
 		Fold:        l.Algorithm.Estimate.Fold,
 		DropBy:      cmp.Or(l.Algorithm.Estimate.Options, &credit.Options{}).DropBy,
 		Judge:       l.judge.client,
 		JudgeKey:    l.judge.key,
 		Policy:      l.Model.Policy,
-		Sampling:    l.Plan.Sampling(),
 		Bind:        l.Model.bind,
 		Log:         log,
-		Count:       count,
+		Before:      earlierOf(a.Count.Tally()),
 		Concurrency: run.Concurrency,
 		Growth:      l.growth(),
 
@@ -234,8 +231,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) batch.Config {
 		OutageWait:     &blame.OutageWait{Limit: run.OutageWait},
 		FlushAfter:     func() time.Duration { return 0 },
 		Starved:        l.starved,
-		NeedsSplit:     l.needsSplit,
-		Warnings:       l.Plan.Warnings,
+		Observer:       a,
 		OnlyDistill:    l.Algorithm.Estimate.distill.Only,
 		Verify:         l.verify,
 

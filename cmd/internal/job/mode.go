@@ -52,7 +52,7 @@ func (Batch) play(ctx context.Context, r *running, f *feed, c batch.Config) (com
 	if r.memory != nil {
 		c.NeverScored = r.memory.neverScored
 		c.Memory = r.memory.memoryOf
-		c.AwaitsShared = r.memory.awaitsShared.Load
+		r.adviser.AwaitsShared = r.memory.awaitsShared.Load
 	}
 	err = r.runEngine(ctx, c, tasks, r)
 	skipped, _ := f.skipped.Count()

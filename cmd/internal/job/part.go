@@ -164,8 +164,8 @@ func (a Part) teachers() (all map[string]rundir.Teacher) {
 }
 
 // Begin opens a worker's log of replies in dir and its log of printed output, and returns the configuration of the
-// worker's engine. before has the counts of the run so far.
-func (a Part) Begin(ctx context.Context, l *Live, dir string, limit rundir.SizeLimit, before tally.Tally) (c batch.Config, _ error) {
+// worker's engine with its adviser. before has the counts of the run so far.
+func (a Part) Begin(ctx context.Context, l *Live, dir string, limit rundir.SizeLimit, before tally.Tally) (c Engine, _ error) {
 	if err := l.Sources.keepSessions(ctx, dir); err != nil {
 		return c, err
 	}
@@ -180,5 +180,7 @@ func (a Part) Begin(ctx context.Context, l *Live, dir string, limit rundir.SizeL
 	l.python.LogTo(printed)
 	l.closers.addForLast(printed.Close)
 	l.closers.add(log.Close)
-	return l.engine(log, tally.TotalsFrom(before)), nil
+	c.Adviser = l.newAdviser(tally.TotalsFrom(before))
+	c.Config = l.engine(log, c.Adviser)
+	return c, nil
 }

@@ -65,7 +65,7 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
 	log.SameEnv = true
-	c := l.engine(log, tally.TotalsFrom(tally.Tally{}))
+	c := l.engine(log, l.newAdviser(tally.TotalsFrom(tally.Tally{})))
 	if l.Algorithm.SearchMemory().IsUsed() {
 		memory, err := l.Schedule.memoryOf(row.TreeID)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/stalefile"
@@ -28,7 +29,7 @@ type running struct {
 	metadata    dataset.Metadata
 	files       *rundir.Files
 	log         *replies.Log
-	count       *tally.Totals
+	adviser     *adviser.Adviser
 	timeAccount timeAccount
 	started     time.Time
 	outageWait  *blame.OutageWait
@@ -36,7 +37,7 @@ type running struct {
 	// for zero variance, by memory or by a [Driver].
 	memory          *memoryFeed
 	rested          atomic.Int64
-	constantRewards batch.ConstantRewards
+	constantRewards adviser.ConstantRewards
 	// unreproduced has the tasks that start at the root because their solved conversation could not be replayed.
 	unreproduced map[rollout.TaskID]bool
 	stored       storedValues
@@ -58,14 +59,15 @@ func (r *running) Write(g batch.Group) error {
 	if err := r.storeValues(); err != nil {
 		return err
 	}
-	if err := r.files.Write(g.Rows, g.Count); err != nil {
+	report := adviser.ReportOf(g.Report)
+	if err := r.files.Write(g.Rows, report.Count); err != nil {
 		return err
 	}
 	r.log.Settle(g.Task.Key())
 	// Only a run's first groups can show that a reward is constant. A resumed run may have just a few groups left, and
 	// they are not the first.
 	if r.files.Before.Finished == 0 {
-		r.constantRewards.Add(g)
+		r.constantRewards.Add(g.Task, report)
 	}
 	if r.memory != nil {
 		r.memory.wrote(g.Task.Key(), outcome)
@@ -78,15 +80,15 @@ func (r *running) Flush() error { return r.files.Rows.Seal() }
 // play runs the engine and the reporter, and closes the files.
 func (r *running) play(ctx context.Context) (Summary, error) {
 	l := r.live
-	c := l.engine(r.log, r.count)
+	c := l.engine(r.log, r.adviser)
 	c.Stop = r.Stop
-	c.Sample = r.timeAccount.add
-	r.timeAccount.earlier = r.count.Tally().Seconds
+	r.adviser.Sample = r.timeAccount.add
+	r.timeAccount.earlier = r.adviser.Count.Tally().Seconds
 	r.timeAccount.disk = l.WatchDisk()
 	c.FlushAfter = r.sealEvery
 	r.outageWait = c.OutageWait
 	if r.Began != nil {
-		r.Began(r.count.Tally())
+		r.Began(r.adviser.Count.Tally())
 	}
 	done := make(chan stage, 1)
 	reporter, ctx := errgroup.WithContext(ctx)
@@ -150,7 +152,7 @@ func (r *running) progress() rundir.Progress {
 	rested := int(r.rested.Load())
 	p := rundir.Progress{
 		Elapsed: r.elapsed(), Tasks: r.live.Schedule.Planned, Rollouts: r.live.Algorithm.Strategy.Rollouts * (r.live.Schedule.Planned - skipped - rested), Skipped: skipped, Rested: rested,
-		Tally: r.count.Tally(), InFlight: r.count.InFlight.Load(), Dropped: r.count.Dropped.Load(),
+		Tally: r.adviser.Count.Tally(), InFlight: r.adviser.Count.InFlight.Load(), Dropped: r.adviser.Count.Dropped.Load(),
 		Replies: r.log.Counts(),
 	}
 	r.live.AddServers(&p, r.outageWait)

@@ -17,6 +17,7 @@ import (
 	"focus/cmd/internal/program/gateway"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/teacher"
 	"focus/internal/batch/wiring"
 	"focus/internal/config"
@@ -52,6 +53,8 @@ type Source struct {
 	// needs is what the environment asks of the job before it is probed. What the rewards ask is added when they are
 	// opened.
 	needs Needs
+	// envReward says what the reward of the environment means to the job.
+	envReward adviser.Env
 	// rowsFromTrainer counts the rows that a trainer has passed to this source.
 	rowsFromTrainer int
 	// solvedEarlier has the solved conversations of the run that tasks.start.from names. It is nil without that key.
@@ -169,8 +172,8 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 		from.Rewards = append(from.Rewards, from.withOnError(r, s))
 		from.needs = from.needs.and(p.withoutObserverLimits(s, needsOfReward(r.Reward)))
 	}
-	from.DropsEnvReward = from.dropsEnvReward()
-	from.EnvFindsAnswer = !from.inPython() && !p.hasProgram() && !KindOf(&p.registry.Envs, p.Config.Env).Service
+	from.envReward.RewardUnused = from.dropsEnvReward()
+	from.envReward.FindsAnswer = !from.inPython() && !p.hasProgram() && !KindOf(&p.registry.Envs, p.Config.Env).Service
 	return nil
 }
 

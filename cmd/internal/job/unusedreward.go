@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"focus/agent/batch"
+	"focus/internal/batch/adviser"
 	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 	"focus/rollout"
@@ -36,7 +37,7 @@ func (s *Source) envScores(task rollout.Task) bool {
 // foreseeUnusedReward refuses the job, before a task is played, if the environment is known to give that task a reward which the
 // job's key `reward` replaces.
 func (s *Source) foreseeUnusedReward(task rollout.Task) {
-	if s.DropsEnvReward && s.envScores(task) {
+	if s.envReward.RewardUnused && s.envScores(task) {
 		s.warnOfUnusedReward()
 	}
 }
@@ -50,7 +51,7 @@ type unusedRewardSink struct {
 
 func (u unusedRewardSink) Write(g batch.Group) error {
 	for _, s := range u.sources {
-		if g.Count.UnusedEnvReward.NotZero > 0 && s.Plan.Source == g.Task.Source {
+		if adviser.ReportOf(g.Report).Count.UnusedEnvReward.NotZero > 0 && s.Plan.Source == g.Task.Source {
 			s.warnOfUnusedReward()
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"focus/agent/batch"
 	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
+	"focus/internal/batch/adviser"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -27,10 +28,16 @@ type Workers interface {
 	Close(complete bool) error
 }
 
+// Engine has the configuration of an engine, and the adviser that observes it.
+type Engine struct {
+	batch.Config
+	Adviser *adviser.Adviser
+}
+
 // Shared has what [Workers] need to play a run that has begun: the configuration of the engine, its tasks, and where
 // its groups go.
 type Shared struct {
-	batch.Config
+	Engine
 	Feed batch.Feed
 	Sink batch.Sink
 	// Dir is the folder of the run. Trees returns the ids of the trees that are written there.
@@ -47,7 +54,7 @@ func (r *running) runEngine(ctx context.Context, c batch.Config, f batch.Feed, s
 		return err
 	}
 	s = recyclingSink{unusedRewardSink{refusingSink{s, r.live}, r.live.Sources}}
-	err = r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
+	err = r.live.Plan.Workers.Play(ctx, Shared{Engine{c, r.adviser}, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
 	if broken, ok := errors.AsType[*batch.BrokenError](err); ok {
 		return broken // without the words about writing a group
 	}

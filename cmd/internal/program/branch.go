@@ -12,6 +12,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/program/gateway"
 	"focus/internal/batch/tally"
+	"focus/internal/fault/blame"
 	"focus/internal/resume/replies"
 	"focus/internal/turn/foldnotes"
 	"focus/rollout"
@@ -87,7 +88,7 @@ func lineageOf(x agent.Expansion, notes *branchRecord) lineage {
 func droppedBranch(from rollout.State, m *gateway.Mismatch) rollout.State {
 	from.Env = nil
 	from.Counts = map[string]int{string(tally.GroupDropped.Of(m.Reason)): 1}
-	return from.Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.NotReproduced + m.Reason, Detail: m.Detail})
+	return from.Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: blame.NotReproduced + m.Reason, Detail: m.Detail})
 }
 
 // playPast plays an expansion that is to end after some decisions. A program cannot stop on the way, so it plays to its

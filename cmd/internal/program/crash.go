@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/rollout"
 )
@@ -38,7 +38,7 @@ func (p *Player) unscoredCrash(ctx context.Context, t *execution, s rollout.Stat
 	if p.command != nil && asked && s.Reason() != rollout.StopProgramFailed {
 		return nil
 	}
-	if s.Failure != nil && s.Failure.Cause == tally.RefusedRequest {
+	if s.Failure != nil && s.Failure.Cause == facts.RefusedRequest {
 		return nil // the rollout has no score anyway, and that cause names the field
 	}
 	end.failure = p.secretMasker(ctx, t)(end.failure)

@@ -15,6 +15,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/program/gateway"
 	"focus/env/python"
+	"focus/internal/batch/facts"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -190,7 +191,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		s.Failure = nil
 		s.Settled = nil
 		s.Output = nil
-	} else if s.Reason().Scored() || tally.Dropped(s.Failure) {
+	} else if s.Reason().Scored() || facts.Dropped(s.Failure) {
 		s.Failure = secret.Of(ctx).Failure(s.Failure)
 		p.warnOfUncertainMain(ctx, s)
 		// A resume takes a logged rollout without playing it, and would get past the refusal that it has caused.
@@ -289,7 +290,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, t *execution, r *b
 		p.caches.noteRequest(x.Task)
 	}
 	switch {
-	case err == nil && s.Failure != nil && s.Failure.Cause == tally.RefusedRequest:
+	case err == nil && s.Failure != nil && s.Failure.Cause == facts.RefusedRequest:
 		// Whatever the program did next may be an effect of the refusal, and another try would be refused too.
 		return s, nil
 	case err != nil || end.err != nil:

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/python"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/testkit/slowtest"
 	"focus/rollout"
 )
@@ -47,7 +47,7 @@ func TestARefusalIsNoRewardAndNoErrorToTryAgain(t *testing.T) {
 			s, err := r.end(t.Context(), expansion("a", "{}"))
 			require.NoError(t, err)
 			assert.Equal(t, rollout.StopFailed, s.Reason())
-			assert.Equal(t, tally.RefusedRequest, s.Failure.Cause)
+			assert.Equal(t, facts.RefusedRequest, s.Failure.Cause)
 			assert.Nil(t, s.Settled)
 		})
 	}
@@ -56,7 +56,7 @@ func TestARefusalIsNoRewardAndNoErrorToTryAgain(t *testing.T) {
 func requireRefused(t *testing.T, s rollout.State, name string) {
 	t.Helper()
 	require.Equal(t, rollout.StopFailed, s.Reason())
-	assert.Equal(t, tally.RefusedRequest, s.Failure.Cause)
+	assert.Equal(t, facts.RefusedRequest, s.Failure.Cause)
 	assert.Contains(t, s.Failure.Detail, name)
 	assert.Nil(t, s.Settled)
 }

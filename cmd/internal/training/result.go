@@ -8,6 +8,7 @@ import (
 	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/dataset"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/rollout"
 )
@@ -43,7 +44,7 @@ type result struct {
 }
 
 func resultOf(g batch.Group, outcome job.Outcome) (r *result, err error) {
-	r = &result{source: g.Task.Source, count: g.Count, outcome: outcome, dropReason: "no reward"}
+	r = &result{source: g.Task.Source, count: adviser.ReportOf(g.Report).Count, outcome: outcome, dropReason: "no reward"}
 	r.scored = cmp.Or(g.Scored, time.Now())
 	trainable := false
 	for _, s := range g.Rows.Samples {

@@ -196,8 +196,8 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *batch.Config) er
 	c.Memory = s.memoryOf
 	c.Streamed = s.isAcrossUpdates
 	c.Demand = func() batch.Demand { return batch.Demand{Groups: int(s.asked.Load() + s.lastSize.Load())} }
-	ofRun := c.Sample
-	c.Sample = func(m tally.Moment, d time.Duration) {
+	ofRun := run.Adviser.Sample
+	run.Adviser.Sample = func(m tally.Moment, d time.Duration) {
 		ofRun(m, d)
 		s.sample(m, d)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"focus/internal/host/concurrency"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -14,7 +15,7 @@ type Moment struct {
 	// Full says that run.concurrency lets no more rollouts start.
 	Full bool
 	// Short is the resource of the machine that keeps the default of run.concurrency from growing, if any.
-	Short Resource
+	Short concurrency.Resource
 	// Queued says that the servers have more requests than they can run, and Held that requests
 	// wait for a connection.
 	Queued, Held bool
@@ -31,16 +32,6 @@ type Moment struct {
 	AwaitsShared bool
 }
 
-// Resource is a part of the machine that each rollout takes some of.
-type Resource string
-
-// The resources that limit the default of run.concurrency.
-const (
-	Memory    Resource = "memory"
-	Processes Resource = "processes"
-	OpenFiles Resource = "open files"
-)
-
 // Fixed says why the concurrency of a job does not grow. It is empty if it does.
 type Fixed string
 
@@ -55,7 +46,7 @@ const (
 type Spent struct {
 	total, full, queued, held, busy, unwritten, cacheFull, paused, needsSplit, awaitsShared float64
 	// short has the part of full in which a resource held the limit down.
-	short map[Resource]float64
+	short map[concurrency.Resource]float64
 }
 
 // Add counts a moment that stands for the time d.
@@ -72,7 +63,7 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 	}
 	if m.Full && m.Short != "" {
 		if s.short == nil {
-			s.short = map[Resource]float64{}
+			s.short = map[concurrency.Resource]float64{}
 		}
 		s.short[m.Short] += t
 	}
@@ -236,12 +227,12 @@ func (s Spent) Bound(p Parts, a Account) Bound {
 		return Bound{"servers", "they were full or down", s.queued / s.total, p.Servers}
 	case s.held > half:
 		return Bound{"servers", "requests waited for a connection", s.held / s.total, Change("raise", "policy.connections", "")}
-	case s.short[Memory] > half:
-		return s.shortOf(Memory, "give it more memory")
-	case s.short[Processes] > half:
-		return s.shortOf(Processes, "raise `ulimit -u` or the container's limit of processes")
-	case s.short[OpenFiles] > half:
-		return s.shortOf(OpenFiles, "raise `ulimit -n`")
+	case s.short[concurrency.Memory] > half:
+		return s.shortOf(concurrency.Memory, "give it more memory")
+	case s.short[concurrency.Processes] > half:
+		return s.shortOf(concurrency.Processes, "raise `ulimit -u` or the container's limit of processes")
+	case s.short[concurrency.OpenFiles] > half:
+		return s.shortOf(concurrency.OpenFiles, "raise `ulimit -n`")
 	case s.full > half && p.Remote && p.Fixed == FixedByService && longest == max(t.Server, t.Environment):
 		// focus cannot tell whether the service is full or only slow to answer.
 		return s.limited(p.Fixed, " if the service can take more sessions")
@@ -274,7 +265,7 @@ func (s Spent) limited(why Fixed, condition string) Bound {
 }
 
 // shortOf returns the bound of a run whose machine had no room for more rollouts.
-func (s Spent) shortOf(r Resource, advice string) Bound {
+func (s Spent) shortOf(r concurrency.Resource, advice string) Bound {
 	remedy := Change(advice+", add machines with `focus work`, or set", "run.concurrency", " if more rollouts fit")
 	return Bound{"machine", "more rollouts would have taken over half of its free " + string(r), s.short[r] / s.total, remedy}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"focus/internal/host/concurrency"
 	"focus/rollout"
 )
 
@@ -84,11 +85,11 @@ func TestWhatHeldTheConcurrencyDown(t *testing.T) {
 		"a service, slow rewards":  {Moment{Full: true}, rollout.Seconds{Environment: 1, Reward: 8}, FixedByService, "rewards", "waited for them"},
 		"a service, full servers":  {Moment{Full: true, Queued: true}, rollout.Seconds{Server: 8}, FixedByService, "servers", "full"},
 		"a time limit":             {Moment{Full: true}, rollout.Seconds{Server: 8}, FixedByTimeout, "run.concurrency", "agent.generate_timeout"},
-		"memory":                   {Moment{Full: true, Short: Memory}, rollout.Seconds{Environment: 8}, "", "machine", "free memory"},
-		"processes":                {Moment{Full: true, Short: Processes}, rollout.Seconds{Server: 8}, "", "machine", "free processes"},
-		"open files":               {Moment{Full: true, Short: OpenFiles}, rollout.Seconds{Server: 8}, "", "machine", "free open files"},
-		"memory for all tasks":     {Moment{Short: Memory}, rollout.Seconds{Server: 8}, "", "servers", "waited for replies"},
-		"memory, and a full cache": {Moment{Full: true, Short: Memory, CacheFull: true}, rollout.Seconds{Server: 8}, "", "servers", "KV cache"},
+		"memory":                   {Moment{Full: true, Short: concurrency.Memory}, rollout.Seconds{Environment: 8}, "", "machine", "free memory"},
+		"processes":                {Moment{Full: true, Short: concurrency.Processes}, rollout.Seconds{Server: 8}, "", "machine", "free processes"},
+		"open files":               {Moment{Full: true, Short: concurrency.OpenFiles}, rollout.Seconds{Server: 8}, "", "machine", "free open files"},
+		"memory for all tasks":     {Moment{Short: concurrency.Memory}, rollout.Seconds{Server: 8}, "", "servers", "waited for replies"},
+		"memory, and a full cache": {Moment{Full: true, Short: concurrency.Memory, CacheFull: true}, rollout.Seconds{Server: 8}, "", "servers", "KV cache"},
 	} {
 		var spent Spent
 		spent.Add(c.moment, time.Second)

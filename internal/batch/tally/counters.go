@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"focus/internal/batch/facts"
 	"focus/rollout"
 )
 
@@ -88,11 +89,11 @@ func (c *Counters) Failure(t rollout.Task, f *rollout.Failure) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	count(&c.t.Failures, f.Cause, 1)
-	if f.Cause == RefusedRequest {
-		c.t.First.Refusal = cmp.Or(c.t.First.Refusal, fmt.Sprintf("%s: %s", DescribeTask(t), f.Detail))
+	if f.Cause == facts.RefusedRequest {
+		c.t.First.Refusal = cmp.Or(c.t.First.Refusal, fmt.Sprintf("%s: %s", facts.DescribeTask(t), f.Detail))
 		return
 	}
-	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("%s: %s", DescribeTask(t), f.Error()))
+	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("%s: %s", facts.DescribeTask(t), f.Error()))
 }
 
 // Retry counts a rollout that is played again.
@@ -140,7 +141,7 @@ func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
 	}
 	count(&c.t.Stops, s.Reason(), 1)
 	c.t.TaskTurns += s.TurnsTaken()
-	if f != nil && !Dropped(f) {
+	if f != nil && !facts.Dropped(f) {
 		c.t.Failed++
 	}
 }
@@ -198,7 +199,7 @@ func (c *Counters) countFailures(s rollout.State) (float64, bool) {
 	for _, p := range s.Parts {
 		if f := p.Failure; f != nil {
 			count(&c.t.Failures, f.Cause, 1)
-			example := fmt.Sprintf("%s: %s", DescribeTask(s.Task), f.Detail)
+			example := fmt.Sprintf("%s: %s", facts.DescribeTask(s.Task), f.Detail)
 			switch {
 			case p.Uncounted:
 				c.t.First.Uncounted = cmp.Or(c.t.First.Uncounted, example)
@@ -214,12 +215,12 @@ func (c *Counters) countFailures(s rollout.State) (float64, bool) {
 		count(&c.t.Failures, end.Failure.Cause, 1)
 		first = &c.t.First.EnvBroken
 	}
-	if f := RewardFailure(s); f != nil {
+	if f := facts.RewardFailure(s); f != nil {
 		c.t.RewardBroke++
 		if envBroke {
 			c.t.EnvBroke++
 		}
-		*first = cmp.Or(*first, fmt.Sprintf("%s: %s", DescribeTask(s.Task), f.Detail))
+		*first = cmp.Or(*first, fmt.Sprintf("%s: %s", facts.DescribeTask(s.Task), f.Detail))
 	}
 	v, ok := s.Reward()
 	if !ok {
@@ -283,55 +284,9 @@ func (t *Totals) Tally() (sum Tally) {
 	return sum
 }
 
-// RewardFailure says why a rollout that ended normally has no reward: a reward of the job broke, or
-// the environment did when it read the model's last reply. It is nil if nothing broke.
-func RewardFailure(s rollout.State) *rollout.Failure {
-	if end := s.BrokenEnd(); end != nil && end.Outcome == nil {
-		return end.Failure
-	}
-	for _, p := range s.Parts {
-		if p.BreaksSum() {
-			return p.Failure
-		}
-	}
-	// Only one case is left: the environment ended the episode, and neither it nor a reward of the job gave a score.
-	if _, scored := s.Reward(); scored || s.Judged() || s.Reason() != rollout.StopEnvDone {
-		return nil
-	}
-	if t := LastTransition(s); t != nil && t.Failure != nil && t.Failure.Class == rollout.FailureTask {
-		return t.Failure
-	}
-	return nil
-}
-
-// LastTransition returns the last answer of the environment, or nil.
-func LastTransition(s rollout.State) *rollout.Transition {
-	if s.Settled != nil && s.Settled.Session != "" {
-		return s.Settled
-	}
-	for t := range s.Backward() {
-		if t.Transition != nil {
-			return t.Transition
-		}
-	}
-	return nil
-}
-
 // TotalsFrom returns totals that go on from the counts of a resumed run.
 func TotalsFrom(before Tally) *Totals {
 	t := &Totals{open: map[*Counters]bool{}}
 	t.ended.Add(&before)
 	return t
-}
-
-// DescribeTask names a task with its source and its row, as far as it has them.
-func DescribeTask(t rollout.Task) string {
-	name := "task " + string(t.ID)
-	if t.Source != "" {
-		name += " of " + t.Source
-	}
-	if t.Origin != "" {
-		name = t.Origin + ": " + name
-	}
-	return name
 }

@@ -5,9 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/batch/facts"
 	"focus/rollout"
 )
 
 func TestAPlayerMayEndARolloutWithoutAnAnswerOfTheEnvironment(t *testing.T) {
-	require.Nil(t, RewardFailure(rollout.State{Stop: rollout.StopEnvDone}))
+	require.Nil(t, facts.RewardFailure(rollout.State{Stop: rollout.StopEnvDone}))
 }

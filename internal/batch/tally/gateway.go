@@ -3,20 +3,7 @@ package tally
 import (
 	"fmt"
 	"strings"
-
-	"focus/internal/fault/blame"
-	"focus/rollout"
 )
-
-// NotReproduced begins the cause of a branch that a program did not play as its parent. The reason follows.
-const NotReproduced = blame.NotReproduced
-
-// Dropped reports whether a failure belongs to a branch that an agent program did not play as its parent. Such a
-// failure says nothing about the infrastructure.
-func Dropped(f *rollout.Failure) bool { return f != nil && strings.HasPrefix(f.Cause, NotReproduced) }
-
-// RefusedRequest is the cause of a rollout without a reward, in which the gateway has refused a request of the program.
-const RefusedRequest = "refused_request"
 
 // OfGateway returns the counts of the gateway in one group by their names, and their sum.
 func (t Tally) OfGateway(group CountGroup) (counts map[string]int, total int) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"focus/internal/batch/facts"
 	"focus/internal/batch/rewind"
 	"focus/rollout"
 )
@@ -40,5 +41,5 @@ func exampleOf(t rollout.Task, f rewind.Finding) string {
 	if f.Cause == rewind.Unnamed || f.Cause == rewind.NoMistake {
 		return ""
 	}
-	return fmt.Sprintf("%s: %.300s", DescribeTask(t), f.Note)
+	return fmt.Sprintf("%s: %.300s", facts.DescribeTask(t), f.Note)
 }

@@ -24,8 +24,8 @@ func (u *UnusedSummaries) add(o UnusedSummaries) {
 	u.Cancelled += o.Cancelled
 }
 
-// Count counts one summary by its turns.
-func (u *UnusedSummaries) Count(turns []*rollout.Turn) {
+// count counts one summary by its turns.
+func (u *UnusedSummaries) count(turns []*rollout.Turn) {
 	if len(turns) == 0 {
 		u.Cancelled++
 		return
@@ -46,9 +46,11 @@ func (u UnusedSummaries) Describe() string {
 	return text
 }
 
-// UnusedSummaries counts those of one expansion.
-func (c *Counters) UnusedSummaries(u UnusedSummaries) {
+// UnusedSummaries counts those of one expansion, by the turns of each.
+func (c *Counters) UnusedSummaries(summaries [][]*rollout.Turn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.t.UnusedSummaries.add(u)
+	for _, turns := range summaries {
+		c.t.UnusedSummaries.count(turns)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"focus/agent"
 	"focus/agent/batch"
 	contexts "focus/context"
+	"focus/internal/batch/events"
 	"focus/rollout"
 	"focus/search"
 )
@@ -70,9 +71,7 @@ func (a *searchAsker) count() search.Cost {
 		cost.PromptTokens += t.PrefixLen
 	}
 	if !a.isRehearsal {
-		a.with.Count.Step(a.turns)
-		a.with.Count.SubAgents(a.subAgents)
-		a.with.Count.Steered()
+		a.with.Observer.Observe(events.Asked{Turns: a.turns, SubAgents: a.subAgents})
 	}
 	return cost
 }

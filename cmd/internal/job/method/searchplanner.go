@@ -10,6 +10,7 @@ import (
 
 	"focus/agent/batch"
 	"focus/dataset"
+	"focus/internal/batch/events"
 	"focus/internal/batch/shared"
 	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
@@ -125,7 +126,7 @@ func (p *planner) Plan(ctx context.Context, with batch.Access, turns int) (picks
 		err = p.serve(ctx, with, p.unserved)
 	}
 	if err == nil && p.unserved.TooDeep > 0 && !p.isRehearsal {
-		with.Count.SubAgents(p.unserved.refusedQuestions())
+		with.Observer.Observe(events.QuestionsRefused(p.unserved.refusedQuestions()))
 	}
 	if err == nil {
 		err = p.take(*p.unserved)

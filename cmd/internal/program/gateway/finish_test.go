@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/rollout"
 )
 
 func TestRolloutBuilderEndsTheRolloutByItsStopCauses(t *testing.T) {
-	refusal := &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.RefusedRequest}
+	refusal := &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: facts.RefusedRequest}
 	for _, c := range []struct {
 		name   string
 		causes stopCauses

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"focus/cmd/internal/program/gateway/wire"
+	"focus/internal/batch/facts"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/policy"
@@ -170,7 +171,7 @@ func (l *lifecycle) refuse(err error) error {
 	// No reply is known to have caused this, so the rollout gets no reward, whatever the program does next. A tool
 	// that catches the 404 of /v1/embeddings finds nothing, and a 0 for that would teach the model not to search.
 	if l.causes.unscoredRefusal == nil {
-		l.causes.unscoredRefusal = &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.RefusedRequest, Detail: refusal.Message}
+		l.causes.unscoredRefusal = &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: facts.RefusedRequest, Detail: refusal.Message}
 	}
 	l.counts.addRefused(cmp.Or(refusal.Name, "bad_request"))
 	return refusal

@@ -16,7 +16,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -188,11 +188,11 @@ func TestARolloutWithoutATrainedTurnHasNoReward(t *testing.T) {
 		{"its first prompt is too long", func(r *rig) {
 			post(r.Context(), r.session, chatPath, body(user(strings.Repeat("x", 700))))
 		}, crash, "context_full"},
-		{"its first request is malformed", func(r *rig) { post(r.Context(), r.session, chatPath, []byte("{")) }, crash, tally.RefusedRequest},
+		{"its first request is malformed", func(r *rig) { post(r.Context(), r.session, chatPath, []byte("{")) }, crash, facts.RefusedRequest},
 		{"the template refuses its first prompt", func(r *rig) {
 			status, _ := post(r.Context(), r.session, chatPath, body(user("refuse me")))
 			assert.Equal(r, http.StatusBadRequest, status)
-		}, crash, tally.RefusedRequest},
+		}, crash, facts.RefusedRequest},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := open(t, setup{window: 600, templateRefuses: func(m []rollout.Message) bool { return m[0].Content == "refuse me" }})

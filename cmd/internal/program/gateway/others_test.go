@@ -17,7 +17,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
@@ -231,7 +231,7 @@ func TestARefusalUnderAnUntrainedNameCostsTheReward(t *testing.T) {
 	state, err := r.session.Finish(rollout.StopAnswered, nil)
 	require.NoError(t, err)
 	require.False(t, state.Reason().Scored())
-	require.Equal(t, tally.RefusedRequest, state.Failure.Cause)
+	require.Equal(t, facts.RefusedRequest, state.Failure.Cause)
 }
 
 func TestALoopOfRequestsForAnotherModelEndsWithoutAReward(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/fault/blame"
 	"focus/internal/turn/picture"
 	"focus/internal/turn/picture/picturetest"
@@ -224,7 +224,7 @@ func TestAPictureThatCannotBeShownCostsTheReward(t *testing.T) {
 			require.Contains(t, gjson.Get(answer, "error.message").Str, c.says)
 			s, err := r.session.Finish(rollout.StopAnswered, nil)
 			require.NoError(t, err)
-			require.Equal(t, tally.RefusedRequest, s.Failure.Cause)
+			require.Equal(t, facts.RefusedRequest, s.Failure.Cause)
 			require.Equal(t, 1, s.Counts["refused."+c.name])
 			if !strings.Contains(answer, "ignore_fields") {
 				return

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -23,7 +23,7 @@ func (r *rig) endRefused() rollout.State {
 	require.NoError(r, err, "an error would be tried again")
 	require.Equal(r, rollout.StopFailed, s.Reason())
 	require.Equal(r, rollout.FailureInfrastructure, s.Failure.Class)
-	require.Equal(r, tally.RefusedRequest, s.Failure.Cause)
+	require.Equal(r, facts.RefusedRequest, s.Failure.Cause)
 	return s
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
-	"focus/internal/batch/tally"
+	"focus/internal/batch/facts"
 	"focus/internal/host/kvslot"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
@@ -75,7 +75,7 @@ func TestAKeyOpensOneSession(t *testing.T) {
 			require.Equal(t, c.status, postOverTCP(t.Context(), c.url, c.key, body(user("hi"))))
 		})
 	}
-	require.Equal(t, tally.RefusedRequest, r.endRefused().Failure.Cause, "a client with a key of its own costs the reward")
+	require.Equal(t, facts.RefusedRequest, r.endRefused().Failure.Cause, "a client with a key of its own costs the reward")
 	_, err = l.Accept()
 	require.ErrorIs(t, err, net.ErrClosed)
 }

@@ -1,4 +1,4 @@
-package batch
+package adviser
 
 import (
 	"cmp"
@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"focus/env/reward"
+	"focus/internal/batch/events"
+	"focus/internal/batch/facts"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"
@@ -22,8 +23,6 @@ const (
 	// firstLoneRollouts takes its place if each group has one rollout. A reward that is 1 in a tenth of the rollouts
 	// gives only 0 to so many in one job of 800.
 	firstLoneRollouts = 64
-	// shownEnd is the number of characters that a warning shows of each end of a long text.
-	shownEnd = 200
 	// triedRollouts is the number of rollouts of a group that a constant reward scores again, with its input in another
 	// form. trialTime limits that trial.
 	triedRollouts = 4
@@ -66,7 +65,7 @@ func (s *source) isWatched(part int) bool {
 	if part == len(s.Rewards) {
 		// The environment's score is watched only if the job depends on it. A game without rewards still returns 0 from
 		// `step`, and a job with a teacher needs no reward.
-		return !s.Judged() && s.Teacher == nil
+		return s.NeedsEnvReward
 	}
 	return s.Rewards[part].Input != nil || s.isOfEnv(part)
 }
@@ -114,16 +113,16 @@ func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardVa
 		}
 		p := s.Rewards[r.index]
 		if !v.Works {
-			sample, err := s.scorer.sample(first[0])
+			samples, err := s.Samples(r.index, first[:1])
 			if err != nil {
 				// The error is ignored: the group has its rewards, and the text for a warning is no reason to lose it.
 				continue
 			}
-			v.Text = p.Input(s.scorer.samplesFor(p, []reward.Sample{sample})[0])
+			v.Text = p.Input(samples[0])
 		}
 		v.TakesEpisode = p.TakesEpisode
 		if r.constant && !v.Works && p.OtherForm != nil {
-			v.OtherForm = s.tryOtherForm(p, first)
+			v.OtherForm = s.tryOtherForm(r.index, first)
 		}
 		all = append(all, v)
 	}
@@ -133,28 +132,24 @@ func (s *source) valuesOf(t *search.Tree, rewards []earlyReward) (all []RewardVa
 // tryOtherForm lets a constant reward score some rollouts with messages in place of a text or the other
 // way round, and returns its report. It has a context.Context of its own, because the engine's ends
 // before the last groups are written.
-func (s *source) tryOtherForm(p Reward, states []rollout.State) string {
-	var samples []reward.Sample
-	for _, state := range states {
-		sample, err := s.scorer.sample(state)
-		if err != nil {
-			return ""
-		}
-		samples = append(samples, sample)
+func (s *source) tryOtherForm(part int, ends []rollout.State) string {
+	samples, err := s.Samples(part, ends)
+	if err != nil {
+		return ""
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), trialTime)
 	defer cancel()
-	return p.OtherForm(ctx, s.scorer.samplesFor(p, samples))
+	return s.Rewards[part].OtherForm(ctx, samples)
 }
 
 // valuesIn returns what one reward has given to the rollouts of a tree, and the first few rollouts that have a value.
 func (s *source) valuesIn(t *search.Tree, part int) (v RewardValues, first []rollout.State) {
-	var p Reward
+	var p events.Reward
 	if part < len(s.Rewards) {
 		p = s.Rewards[part]
 	}
 	v = RewardValues{Reward: p.Name, Key: p.Text, OfEnv: s.isOfEnv(part)}
-	findsAnswer := p.FindsAnswer || v.OfEnv && s.EnvFindsAnswer
+	findsAnswer := p.FindsAnswer || v.OfEnv && s.env.FindsAnswer
 	for n := range t.Leaves() {
 		got := s.partOf(&n.State, part)
 		if got.Value == nil || got.Failure != nil {
@@ -213,18 +208,18 @@ func (w *watchedReward) hasSeenEnough() bool {
 }
 
 // Add records the values that the rewards have given to a finished group.
-func (c *ConstantRewards) Add(g Group) {
+func (c *ConstantRewards) Add(task rollout.Task, r *Report) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, v := range g.FirstValues {
-		at := slices.IndexFunc(c.watched, func(w *watchedReward) bool { return w.source == g.Task.Source && w.Reward == v.Reward })
+	for _, v := range r.FirstValues {
+		at := slices.IndexFunc(c.watched, func(w *watchedReward) bool { return w.source == task.Source && w.Reward == v.Reward })
 		if at < 0 {
 			at = len(c.watched)
-			c.watched = append(c.watched, &watchedReward{source: g.Task.Source, task: g.Task.ID})
+			c.watched = append(c.watched, &watchedReward{source: task.Source, task: task.ID})
 		}
 		if w := c.watched[at]; !w.hasSeenEnough() {
 			w.add(v)
-			w.count.Add(&g.Count)
+			w.count.Add(&r.Count)
 		}
 	}
 }
@@ -299,15 +294,5 @@ func (w *watchedReward) warning() string {
 	}
 	return fmt.Sprintf("%s gave %g to each of the first %d rollouts. In task %q it got the text %s. If it needs another text, set %s "+
 		"to answer (without the reasoning), reply (with it) or prompt_and_reply; see `focus help reference/rewards`",
-		name, w.Value, w.Rollouts, w.task, quotedEnds(w.Text), key)
-}
-
-// quotedEnds quotes a text for a warning. It leaves out the middle of a long text, because rewards look
-// for markers at both ends.
-func quotedEnds(text string) string {
-	all := []rune(text)
-	if len(all) <= 2*shownEnd {
-		return fmt.Sprintf("%q", text)
-	}
-	return fmt.Sprintf("%q … %q", string(all[:shownEnd]), string(all[len(all)-shownEnd:]))
+		name, w.Value, w.Rollouts, w.task, facts.QuotedEnds(w.Text), key)
 }

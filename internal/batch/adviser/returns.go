@@ -1,4 +1,4 @@
-package batch
+package adviser
 
 import (
 	"math"
@@ -14,21 +14,21 @@ import (
 const fullAdvantage = 0.5
 
 // countReturns counts how the returns of a group differ, for the advice about grpo and about pairs.
-func (e *engine) countReturns(count *tally.Counters, t *search.Tree, numbers credit.Tree, credits *credit.Credit) {
-	can := credit.Estimator{Method: e.Method}.Abilities()
+func (g *group) countReturns(numbers credit.Tree, credits *credit.Credit) {
+	can := credit.Estimator{Method: g.adviser.Method}.Abilities()
 	if can.Standardizes {
-		countScale(count, returnsOf(t, numbers, credits), credits)
+		countScale(g.count, returnsOf(g.tree, numbers, credits), credits)
 	}
-	if e.Strategy.Name != "pairs" || len(e.Strategy.Passes) != 1 {
+	if g.strategy.Name != "pairs" || len(g.strategy.Passes) != 1 {
 		return
 	}
 	// A search in Go can have any name.
-	if levels, ok := e.Strategy.Passes[0].Allocator.(search.Levels); ok && len(levels.Widths) == 2 && levels.Widths[1] == 2 {
+	if levels, ok := g.strategy.Passes[0].Allocator.(search.Levels); ok && len(levels.Widths) == 2 && levels.Widths[1] == 2 {
 		steps := 0
 		if can.ComparesPairs {
 			steps = levels.Segment
 		}
-		count.Twins(trunksOf(numbers, returnsOf(t, numbers, credits)), steps)
+		g.count.Twins(trunksOf(numbers, returnsOf(g.tree, numbers, credits)), steps)
 	}
 }
 

@@ -1,8 +1,10 @@
-package batch
+package adviser
 
 import (
 	"slices"
 
+	"focus/internal/batch/events"
+	"focus/internal/batch/facts"
 	"focus/internal/batch/tally"
 	"focus/rollout"
 	"focus/search"
@@ -10,42 +12,43 @@ import (
 )
 
 // countCredit counts how well a group uses its sampling, and what can bias its gradient.
-func (e *engine) countCredit(a *openGroup, numbers credit.Tree, credits *credit.Credit) {
-	t := a.search.Tree()
-	e.countReturns(a.count, t, numbers, credits)
+func (g *group) countCredit(e events.Credited) {
+	t := g.tree
+	numbers, credits := e.Numbers, e.Credits
+	g.countReturns(numbers, credits)
 	if slices.ContainsFunc(credits.Nodes, func(n credit.NodeCredit) bool { return n.Masked }) {
-		a.count.Risk(tally.RiskMasked)
+		g.count.Risk(tally.RiskMasked)
 	}
-	if hasOffPolicyNotes(t, credits, e.Sampling) {
-		a.count.Risk(tally.RiskNotes)
+	if hasOffPolicyNotes(t, credits, g.adviser.Sampling) {
+		g.count.Risk(tally.RiskNotes)
 	}
-	if a.search.Cut() {
-		a.count.Risk(tally.RiskBudget)
+	if e.Cut {
+		g.count.Risk(tally.RiskBudget)
 	}
-	if e.Strategy.OutcomeAdaptive() && distinctReturns(t) > 2 {
-		a.count.Risk(tally.RiskGraded)
+	if g.strategy.OutcomeAdaptive() && distinctReturns(t) > 2 {
+		g.count.Risk(tally.RiskGraded)
 	}
-	if !e.Strategy.Inner() {
+	if !g.strategy.Inner() {
 		return
 	}
 	s := shapeOf(t, numbers, credits)
 	if s.rollouts == 0 {
 		return
 	}
-	a.count.Shape(s.figures())
+	g.count.Shape(s.figures())
 	// A tree of the planned size can be uneven by design. But ARPO and TreePO also keep their size, while the replies
 	// decide where they fork. leaf-mean makes a weight of each such decision, so it is a risk in any uneven tree.
-	if s.isUneven() && (!s.hasPlannedSize() || e.Weighting == credit.LeafMean) {
-		a.count.Risk(tally.RiskUneven)
+	if s.isUneven() && (!s.hasPlannedSize() || g.adviser.Weighting == credit.LeafMean) {
+		g.count.Risk(tally.RiskUneven)
 	}
 	if hasUnfinishedPath(t) {
-		a.count.Risk(tally.RiskUnfinished)
+		g.count.Risk(tally.RiskUnfinished)
 	}
 	if hasBrokenSurvivor(t) {
-		a.count.Risk(tally.RiskSurvivor)
+		g.count.Risk(tally.RiskSurvivor)
 	}
-	if a.planner != nil && a.planner.Hindsight() {
-		a.count.Risk(tally.RiskHindsight)
+	if e.Hindsight {
+		g.count.Risk(tally.RiskHindsight)
 	}
 }
 
@@ -61,7 +64,7 @@ func hasUnfinishedPath(t *search.Tree) bool {
 func distinctReturns(t *search.Tree) int {
 	seen := map[float64]bool{}
 	for n := range t.Leaves() {
-		if r, ok := n.State.Return(); ok && finished(n) {
+		if r, ok := n.State.Return(); ok && facts.Finished(n) {
 			seen[r] = true
 		}
 	}
@@ -94,4 +97,20 @@ func sameDistribution(a, b rollout.SamplingParams) bool {
 		return a.Temperature == b.Temperature
 	}
 	return a.Temperature == b.Temperature && a.TopP == b.TopP && a.TopK == b.TopK && a.MinP == b.MinP
+}
+
+// hasBrokenSurvivor reports whether the infrastructure has ended a rollout after a lot. Its rows are not valid, so it
+// cannot take back the advantage of the stopped paths, as a survivor does that only lacks its reward.
+func hasBrokenSurvivor(t *search.Tree) bool {
+	for leaf := range t.Leaves() {
+		if leaf.Failure == nil || leaf.Probe() {
+			continue
+		}
+		for n := range t.Path(leaf.ID) {
+			if n.Chance() != 0 {
+				return true
+			}
+		}
+	}
+	return false
 }

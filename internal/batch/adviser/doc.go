@@ -1,0 +1,11 @@
+// Package adviser reads the events of the engine. It makes the counts of the summary, and the warnings that need no
+// job file. It does no I/O, and changes no row.
+//
+//	a := &adviser.Adviser{Count: tally.TotalsFrom(tally.Tally{}), Warnings: channel}
+//	config.Observer = a
+//	err := batch.Run(ctx, config, feed, sink)
+//	summary := a.Count.Tally()
+//
+// Each group carries a [Report] to the sink. A report is plain data, so a worker can send it to the machine that writes
+// the run. Warnings that name the keys of a job file are worded where these keys are known, from the same counts.
+package adviser
