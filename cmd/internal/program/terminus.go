@@ -10,7 +10,7 @@ import (
 var terminusScript string
 
 // terminus is the preset of Terminus 2. That agent is a Python class of Harbor and no command, so a script of focus
-// runs it. It is tested with Harbor 0.26.0.
+// runs it. It is tested with Harbor 0.32.0.
 var terminus = preset{
 	Program: "harbor", Install: "pip install harbor", OnlyItsPython: true, OnlyText: true,
 	Launch: func(s launchSettings) launch {

@@ -1,4 +1,4 @@
-"""Runs terminus-2 of Harbor 0.26.0 where this script runs. Harbor would run it outside, and send its commands in.
+"""Runs terminus-2 of Harbor 0.32.0 where this script runs. Harbor would run it outside, and send its commands in.
 
 The first argument has the agent's options as JSON, and the input is the task.
 """

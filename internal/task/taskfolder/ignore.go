@@ -109,7 +109,7 @@ func (rules ignoreRules) excludes(name string, kind fs.FileMode) bool {
 	return false
 }
 
-// withoutIgnored follows TaskFileFilter in harbor/models/task/file_filter.py of Harbor 0.26.0.
+// withoutIgnored follows TaskFileFilter in harbor/models/task/file_filter.py of Harbor 0.32.0.
 func withoutIgnored(all tree, files []file) (tree, error) {
 	inScope := func(name string) bool {
 		return strings.HasPrefix(name, "tests/") || strings.HasPrefix(name, "solution/")

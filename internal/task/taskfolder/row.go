@@ -15,7 +15,7 @@ import (
 )
 
 // canary matches the comments at the top of an instruction that mark it for filters of training data. Harbor
-// hides them from the model too: see strip_canary in harbor/models/task/task.py of Harbor 0.26.0.
+// hides them from the model too: see strip_canary in harbor/models/task/task.py of Harbor 0.32.0.
 var canary = regexp.MustCompile(`(?i)\A([ \t]*(<!--.*canary.*-->|#.*canary.*)[ \t]*(\n|\z))*([ \t]*\n)*`)
 
 // row has the columns before [Column].

@@ -25,7 +25,7 @@ func parseCPUs(text string) (float64, error) {
 func (s service) cpus() (float64, error) {
 	text := cmp.Or(s.Deploy.Resources.Limits.CPUs, s.CPUs)
 	if strings.HasPrefix(text, "${CPUS") {
-		// Harbor sets this variable to environment.cpus (harbor/environments/docker/compose_env.py in 0.26.0).
+		// Harbor sets this variable to environment.cpus (harbor/environments/docker/compose_env.py in 0.32.0).
 		return 0, nil
 	}
 	expanded, err := expandVariables(map[string]string{"cpus": text})

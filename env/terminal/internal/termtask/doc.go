@@ -28,7 +28,7 @@
 //     for a file that the trial downloaded. For another file, the task must use the site or sandbox.hosts must have
 //     its exact name, and its start page must be down too.
 //
-// Comments name the files whose behaviour is copied. The versions are the PyPI packages harbor 0.26.0,
+// Comments name the files whose behaviour is copied. The versions are the PyPI packages harbor 0.32.0,
 // terminal-bench 0.2.18, swebench 4.1.0 and swesmith 0.0.9, and commit 242429c of SWE-Gym/SWE-Bench-Fork.
 // The tests compare the parsers with the verdicts of swebench 5.0.2, harbor 0.26.0 and terminal-bench 0.2.18: see
 // testdata/README.md.

@@ -27,7 +27,7 @@ func (t *Task) readHarbor(files fs.FS) error {
 		return err
 	}
 	for _, key := range c.unknownKeys {
-		t.Warnings = append(t.Warnings, fmt.Sprintf("%s: the key %s is ignored, as in Harbor 0.26, which does not know it", taskfolder.HarborFile, key))
+		t.Warnings = append(t.Warnings, fmt.Sprintf("%s: the key %s is ignored, as in Harbor 0.32, which does not know it", taskfolder.HarborFile, key))
 	}
 	t.Kind = Harbor
 	t.AgentTime = c.agent.timeout

@@ -17,7 +17,7 @@ import (
 )
 
 // harborConfig is the task.toml of a Harbor task. The keys and their defaults come from harbor/models/task/config.py in
-// Harbor 0.26.0.
+// Harbor 0.32.0.
 type harborConfig struct {
 	environment     harborEnvironment
 	agent, verifier harborPhase

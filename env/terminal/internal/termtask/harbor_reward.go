@@ -26,7 +26,7 @@ const meanKey = "mean"
 var errSeveralNumbers = errors.New("reward.json has several numbers")
 
 // setReward fills the verdict from a reward file. It gives a Reason where _parse_reward_text and _parse_reward_json in
-// harbor/verifier/verifier.py of Harbor 0.26.0 raise an error. An error of setReward itself refuses the task.
+// harbor/verifier/verifier.py of Harbor 0.32.0 raise an error. An error of setReward itself refuses the task.
 func (v *Verdict) setReward(name string, text []byte, key string) (err error) {
 	var ok bool
 	var advice string

@@ -164,7 +164,7 @@ func TestKeysThatHarborDoesNotKnowAreIgnored(t *testing.T) {
 				assert.Empty(t, task.Warnings)
 				return
 			}
-			assert.Equal(t, []string{"task.toml: the key " + c.key + " is ignored, as in Harbor 0.26, which does not know it"}, task.Warnings)
+			assert.Equal(t, []string{"task.toml: the key " + c.key + " is ignored, as in Harbor 0.32, which does not know it"}, task.Warnings)
 		})
 	}
 }

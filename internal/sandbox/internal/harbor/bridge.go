@@ -86,7 +86,7 @@ func startBridge(ctx context.Context, c Config, place Place) (*bridge, error) {
 		_ = b.process.Process.Kill() // it has no sandbox yet
 		b.wait()
 		if errors.Is(err, wire.ErrClosed) {
-			return nil, fmt.Errorf("%s cannot load Harbor (%s). Run `pip install 'harbor%s'` with Python 3.12 or newer, and name that in python.interpreter. focus is tested with Harbor 0.26",
+			return nil, fmt.Errorf("%s cannot load Harbor (%s). Run `pip install 'harbor%s'` with Python 3.12 or newer, and name that in python.interpreter. focus is tested with Harbor 0.32",
 				b.Python, b.secrets.Scrub(stderr.lastLine()), extraOf(c.Type))
 		}
 		return nil, cmp.Or(ctx.Err(), errors.New(b.secrets.Scrub(strings.TrimPrefix(err.Error(), "SystemExit: "))))
@@ -101,7 +101,8 @@ func extraOf(name string) string {
 	if strings.Contains(name, ":") || name == "docker" || name == "podman" {
 		return ""
 	}
-	return "[" + name + "]"
+	// The environments daytona-v0 and daytona-v2 have the extra daytona.
+	return "[" + strings.TrimSuffix(strings.TrimSuffix(name, "-v0"), "-v2") + "]"
 }
 
 func (b *bridge) run(stderr io.Writer) error {

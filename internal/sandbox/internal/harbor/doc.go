@@ -2,7 +2,7 @@
 //
 // One Python process, the bridge, calls Harbor's factory and the methods of its environments. A [Sandbox] answers
 // the calls of package initproc with scripts of bash that it sends through exec, so no program of focus runs there.
-// The comments describe Harbor 0.26.0.
+// The comments describe Harbor 0.32.0.
 //
 //  1. A script runs at most once, however often it is sent. It runs apart from its exec, and leaves its answer in
 //     a file. So an exec can always be repeated, and none lasts longer than about 20 seconds.

@@ -10,6 +10,7 @@ import json
 import logging
 import os
 import pathlib
+import re
 import shutil
 import tempfile
 from collections.abc import Callable
@@ -65,8 +66,7 @@ class OwnLogger(logging.Logger):
 
 
 async def end_at_daytona(environment: Any, name: str) -> None:
-    from daytona import ListSandboxesQuery
-    from harbor.environments.daytona.environment import DaytonaClientManager
+    from harbor.environments.daytona.environment import DaytonaClientManager, ListSandboxesQuery
 
     if not environment.options.auto_labels:
         raise LookupError("with auto_labels: false it cannot be found")
@@ -74,6 +74,34 @@ async def end_at_daytona(environment: Any, name: str) -> None:
     async for sandbox in client.list(ListSandboxesQuery(labels={"harbor.session_id": name})):
         if sandbox.labels.get("harbor.session_id") == name:
             await sandbox.delete()
+
+
+async def end_at_daytona_v2(environment: Any, name: str) -> None:
+    from daytona import AsyncDaytona
+    from harbor.environments.daytona_v2.endpoints import require_explicit_daytona_endpoint
+
+    if not environment.options.auto_labels:
+        raise LookupError("with auto_labels: false it cannot be found")
+    require_explicit_daytona_endpoint("v2")
+    async with AsyncDaytona() as client:
+        for sandbox in (await client.v2.search(labels={"harbor.session_id": name})).items:
+            if (sandbox.labels or {}).get("harbor.session_id") == name:
+                await environment._delete_sandbox(sandbox)
+
+
+async def end_at_thunder(environment: Any, name: str) -> None:
+    import thunder_sandbox
+
+    if not environment._owns_sandbox or environment._sandbox_name != name:
+        raise LookupError("the job's options name its machine, which others may use too")
+    client = environment._new_client()
+    try:
+        sandbox = await thunder_sandbox.Sandbox.from_name_async(name, workspace=environment._workspace, client=client)
+        await sandbox.terminate_async()
+    except thunder_sandbox.NotFoundError:
+        pass
+    finally:
+        await client.close_async()
 
 
 async def end_at_e2b(environment: Any, name: str) -> None:
@@ -97,7 +125,13 @@ async def end_at_modal(environment: Any, name: str) -> None:
 
 # Harbor's interface cannot find a sandbox by its name. These environments give the name to their provider, so the
 # SDK that Harbor has installed can.
-FINDERS = {"DaytonaEnvironment": end_at_daytona, "E2BEnvironment": end_at_e2b, "ModalEnvironment": end_at_modal}
+FINDERS = {
+    "DaytonaEnvironment": end_at_daytona,
+    "DaytonaV2Environment": end_at_daytona_v2,
+    "E2BEnvironment": end_at_e2b,
+    "ModalEnvironment": end_at_modal,
+    "ThunderEnvironment": end_at_thunder,
+}
 
 
 async def stop_compose(environment: Any) -> None:
@@ -129,7 +163,7 @@ async def stop(record: Record) -> None:
     except Exception:
         record.has_handle = had_handle and not finder
         raise
-    failed = [text for text in record.complaints.texts if "fail" in text.lower() or "error" in text.lower()]
+    failed = [text for text in record.complaints.texts if re.search("(?i)fail|error|could not confirm", text)]
     if failed:
         raise RuntimeError(failed[-1])
     if finder and not record.started:

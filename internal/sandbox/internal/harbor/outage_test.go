@@ -14,7 +14,7 @@ import (
 	"focus/internal/fault/blame"
 )
 
-// The texts are those of Harbor 0.26.0 and of the exceptions that it catches.
+// The texts are those of Harbor 0.32.0 and of the exceptions that it catches.
 func TestWhatAnErrorSuggests(t *testing.T) {
 	for _, c := range []struct {
 		text string
