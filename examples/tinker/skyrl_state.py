@@ -7,6 +7,17 @@ import httpx
 import tinker
 
 
+def connect() -> tinker.ServiceClient:
+    """Returns a client that has reached the server."""
+    try:
+        service = tinker.ServiceClient()
+        service.get_server_capabilities()
+    except tinker.NotFoundError as error:
+        advice = "From 0.44 on, the SDK begins with a request that it lacks. Run: pip install tinker==0.43.0"
+        raise SystemExit(f"tinker {tinker.__version__} cannot use this server ({error}). {advice}") from None
+    return service
+
+
 def clean_trainer(create: Callable[[], tinker.TrainingClient], path: str | None) -> tinker.TrainingClient:
     """Returns a client of `create` without a gradient. It has the weights and the optimizer state of path, if given.
 

@@ -17,7 +17,7 @@ def main(args: argparse.Namespace) -> None:
     file = args.out / "checkpoint.json"
     saved = json.loads(file.read_text() if file.exists() else "{}")
     step, weights, state = saved.get("step", 0), saved.get("weights"), saved.get("job")
-    service = tinker.ServiceClient()
+    service = skyrl_state.connect() if args.skyrl else tinker.ServiceClient()
     trainer = trainer_of(service, weights, args)
 
     def sampler() -> tinker.SamplingClient:

@@ -48,7 +48,7 @@ VERL = (Library("verl", (0, 9), (0, 9), (0, 10)),)
 SKYRL = (Library("skyrl", (0, 5), (0, 5), (0, 5)),)
 SLIME = (Library("slime", (0, 3), (0, 3), (0, 3)),)
 MILES = (Library("miles", (0, 1), (0, 1), (0, 1)),)
-TINKER = (Library("tinker", (0, 43), (0, 43), (0, 43)),)
+TINKER = (Library("tinker", (0, 43), (0, 43), (0, 44)),)
 # These trainers are not on PyPI, where the package `slime` is another project.
 _CLONES = {"slime": "THUDM/slime@v0.3.1", "miles": "radixark/miles@31f1ca96"}
 _MISSING = object()

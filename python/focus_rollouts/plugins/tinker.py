@@ -22,6 +22,28 @@ with _releases.checked(_releases.TINKER):
     from ._tinker import checkpoints
     from ._tinker.relay import Relay
 
+_releases.require(
+    _releases.TINKER,
+    _releases.Names(
+        tinker,
+        [
+            "SamplingClient.sample(include_prompt_logprobs, topk_prompt_logprobs)",
+            "SamplingClient.get_base_model",
+            "SamplingClient._get_sampler_submit",
+            "SampleResponse.prompt_logprobs",
+            "SampleResponse.topk_prompt_logprobs",
+            "SamplingParams(max_tokens, seed, stop, temperature, top_k, top_p)",
+            "RestClient.get_server_capabilities",
+            "ModelInput.from_ints",
+            "Datum(model_input, loss_fn_inputs)",
+            "APIFuture.result",
+            "APIConnectionError",
+            "APIStatusError",
+            "RequestFailedError",
+        ],
+    ),
+)
+
 __all__ = ["TinkerPolicy"]
 
 _OWN_KEYS = {"kind", "url", "urls", "urls_file", "dialect", "model", "api_key_env", "admin_key_env"}

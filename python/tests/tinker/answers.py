@@ -10,6 +10,7 @@ import os
 import sys
 
 import guard
+import httpx
 import numpy as np
 import skyrl_state
 import tinker
@@ -25,6 +26,7 @@ class Questions:
         os.environ.update(guard.environment(url))
         self.service = guard.service()
         self.model = model
+        self.url = url
         self.tokenizer = AutoTokenizer.from_pretrained(model)
         self.prompt = self.tokenizer.encode("<|im_start|>user\nFind\nAda.pet<|im_end|>\n<|im_start|>assistant\n")
         self.before_end = self.prompt + self.tokenizer.encode('"}}\n</tool_call>')  # the model ends its turn here
@@ -142,8 +144,12 @@ class Questions:
             yield f"the recipe's {what} training has that gradient", has_gradient(trainer)
         crash(trainer)  # The recipe runs next, and against_transformers.py checks its first gradient.
 
+    def of_routes(self):
+        for route in "client/config", "client/dynamic_config", "cancel_future", "sessions/one/finish":
+            yield f"it lacks {route}", httpx.post(f"{self.url}/api/v1/{route}", json={}).status_code == 404
+
     def answers(self):
-        return dict([*self.of_sampling(), *self.of_gradients(), *self.of_checkpoints(), *self.of_crashes()])
+        return dict([*self.of_routes(), *self.of_sampling(), *self.of_gradients(), *self.of_checkpoints(), *self.of_crashes()])
 
 
 class QuestionsForSkyRL(Questions):

@@ -49,8 +49,8 @@ class SmallServer(ThreadingHTTPServer):
     """Serves the model in a folder, whose path is the name of the base model.
 
     divides: Divides the loss by each sequence's length and by the number of sequences, as SkyRL's server does.
-        Like that server, it then leaves out the None before the logprobs of a prompt, and gives the gradient of an
-        unloaded model to the next model in its adapter.
+        Like that server, it then leaves out the None before the logprobs of a prompt, gives the gradient of an
+        unloaded model to the next model in its adapter, and lacks the routes that only the hosted service has.
     on_submit, on_result: Get each request for a sample when it arrives, and before it is sampled. They may wait, or raise
         a `Fault`.
     logprobs: raw, tempered or processed.
@@ -110,7 +110,7 @@ class SmallServer(ThreadingHTTPServer):
         match route.removeprefix("/api/v1/").split("/"):
             case ["client", "config"]:
                 return self.client_config
-            case ["client", "dynamic_config"] | ["cancel_future"] | ["sessions", _, "finish"]:
+            case ["client", "dynamic_config"] | ["cancel_future"] | ["sessions", _, "finish"] if not self.divides:
                 return {}
             case ["healthz"]:
                 return {"status": "ok"}
@@ -136,7 +136,7 @@ class SmallServer(ThreadingHTTPServer):
                 return result
             case ["", "steps"]:
                 return {path: state.steps for path, state in self.states.items()}
-            case [name]:
+            case [name] if name != "cancel_future":
                 with self._computing:
                     done = self._train(name, body)
                 return self._promise(lambda: done)

@@ -33,6 +33,8 @@ class RecipeTest(unittest.TestCase):
         command = [sys.executable, crashing.__file__, self.notes, crash, "tinker/train.py", self.server.folder]
         command += ["--groups", str(GROUPS), "--eval-tasks", "1", *flags]
         environment = os.environ | guard.environment(self.server.url)
+        if "--skyrl" in flags:
+            environment["PYTHONPATH"] = os.environ["FOCUS_TINKER_FOR_SKYRL"] + os.pathsep + os.environ["PYTHONPATH"]
         done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0 if crash == "never" else -signal.SIGKILL, done.stderr)
         return done.stdout
@@ -74,6 +76,14 @@ class RecipeTest(unittest.TestCase):
             self.server.expire_sessions()
         batches = [[row["token_ids"] for row in note["rows"]] for note in crashing.read(self.notes, "batch")]
         self.assertEqual(self.final_training().steps, [batches[1], batches[3]])
+
+    def test_the_newest_sdk_is_told_which_one_reaches_skyrls_server(self):
+        self.server.divides = True
+        command = [sys.executable, "tinker/train.py", self.server.folder, "--skyrl"]
+        environment = os.environ | guard.environment(self.server.url)
+        done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, r"cannot use this server .*pip install tinker==0.43.0\n$")
 
     def test_the_printed_tokens_include_the_rollouts_that_have_run_ahead(self):
         # So many groups may run ahead, one after another, that some are still open after the last evaluation.
