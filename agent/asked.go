@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	contexts "focus/context"
+	"focus/internal/turn/branchdata"
 	"focus/rollout"
 )
 
@@ -27,6 +28,27 @@ func (st *step) askedByTools(t *rollout.Turn) *contexts.Asked {
 	asked := st.newAsked(&after)
 	asked.Spent = sampled + after.reserve()
 	return asked
+}
+
+// openQuestions lets the manager's tools find the record of their questions in s, and returns the agent that they must
+// ask. The record may be nil.
+func (a *Agent) openQuestions(s *rollout.State, asked *contexts.Asked) *Agent {
+	if asked == nil {
+		return a
+	}
+	*s = branchdata.With(s, asked)
+	return a.recordingIn(asked)
+}
+
+// closeQuestions ends the questions that the tools of a turn have asked. It takes their record out of s, because
+// branches will share that state.
+func closeQuestions(s *rollout.State, asked *contexts.Asked, t *rollout.Turn) {
+	if asked == nil {
+		return
+	}
+	*s = branchdata.With[*contexts.Asked](s, nil)
+	asked.Close()
+	t.SubAgents = asked.SubAgents
 }
 
 // newAsked returns an empty record for the questions of a manager, which share what a budget has left.

@@ -19,6 +19,8 @@
 //
 // # The loop
 //
+// One function shows a whole turn (turn.go): prompt, sample, parse, act, record.
+//
 // Before each request, the agent computes a budget from the state (budget.go). A pure function says what comes next
 // (next.go), and a step carries that out (step.go). The first line that holds decides:
 //

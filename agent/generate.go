@@ -12,8 +12,21 @@ import (
 	"focus/rollout"
 )
 
+// sample asks the policy for the step's reply, or for the next segment of it.
+func (st *step) sample(ctx context.Context, x *exchange) (*rollout.Turn, stopHit, error) {
+	t, hit, err := x.generate(ctx)
+	if errors.Is(err, policy.ErrContextFull) && st.open && st.reply.isUndisturbed(st.state) {
+		return x.endAtWindow(), stopHit{}, nil
+	}
+	return t, hit, err
+}
+
 // generate samples one reply and makes a turn from it.
-func (x *exchange) generate(ctx context.Context, sp rollout.SamplingParams) (_ *rollout.Turn, _ stopHit, err error) {
+func (x *exchange) generate(ctx context.Context) (_ *rollout.Turn, _ stopHit, err error) {
+	if err := checkPictureCount(x.Prompt.Tokens); err != nil {
+		return nil, stopHit{}, err
+	}
+	sp := x.parameters()
 	defer blame.InPolicy.Catch(&err)
 	a := x.agent
 	whose := origin(x.task, x.branch, x.Place)

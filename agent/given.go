@@ -225,7 +225,7 @@ func (f *prefixPlayer) play(ctx context.Context, turns []writtenTurn, i int) err
 		return nil
 	}
 
-	if err := st.apply(ctx, taken); err != nil {
+	if err := st.playGiven(ctx, taken); err != nil {
 		return err
 	}
 	if f.current.Last() != taken.Turn {
@@ -235,6 +235,18 @@ func (f *prefixPlayer) play(ctx context.Context, turns []writtenTurn, i int) err
 	// the given turns.
 	f.startFixed = f.startFixed || sessionChanged(&f.current)
 	return f.checkObservations(turns, i, taken.Action)
+}
+
+// playGiven takes the last steps of [step.takeTurn] for a reply that was not sampled.
+func (st *step) playGiven(ctx context.Context, reply *Taken) error {
+	effects, err := st.act(ctx, reply)
+	if err != nil {
+		return err
+	}
+	if err := st.record(reply, effects); err != nil {
+		return err
+	}
+	return st.endIfStopped(ctx, effects)
 }
 
 // checkObservations returns an error unless the environment has answered turn i with the observations that the solved

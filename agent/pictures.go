@@ -73,7 +73,7 @@ func (a *Agent) endsAtPictureToken(t *rollout.Turn) bool {
 // get the reply, because the model has not finished it.
 func (st *step) endWithReply(ctx context.Context, taken *Taken) error {
 	var recorded rollout.State
-	st.record(&recorded, taken)
+	st.addReply(&recorded, taken)
 	t := taken.Turn
 	t.Transition = &rollout.Transition{Action: taken.Action}
 	*st.state = recorded.WithTurn(t)

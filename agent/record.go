@@ -2,10 +2,48 @@ package agent
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
+	"focus/internal/turn/replytext"
 	"focus/rollout"
 )
+
+// record appends a turn to the log after [step.act], together with all that its action has changed: the questions of
+// the manager's tools, a rewrite of the conversation, and the list of tools.
+func (st *step) record(reply *Taken, effects sideEffects) error {
+	a, s := st.agent, st.state
+	t := reply.Turn
+	*s = s.WithTurn(t)
+	if err := st.appendAsked(effects.asked, t); err != nil {
+		return err
+	}
+	if s.ContextVersion > t.ContextVersion {
+		s.Messages = rollout.List[rollout.Message]{}.Append(withoutEditedIDs(s.Messages.AppendTo(nil), s, t.ContextVersion)...)
+		st.recordRewrite(rollout.Rewrite{Effect: effects.rewrite, Manager: rollout.ByModel, Before: t.Context.Len()})
+	}
+	if effects.asked != nil {
+		a.takeTools(s, effects.asked.Turns...)
+	}
+	a.takeTools(s, t)
+	// A chunk of a move is free, unless the game has answered it. The limit ends one that the manager never continues.
+	if a.segments != nil && t.LeavesReplyOpen() && len(t.Transition.Observations) == 0 && sampledInReply(s) < st.maxTokens {
+		s.FreeSteps++
+	}
+	countDropped(s, reply.Dropped)
+	return nil
+}
+
+// countDropped counts the ids that were sampled after a stop string. Branches share the counts of their checkpoint.
+func countDropped(s *rollout.State, n int) {
+	if n == 0 {
+		return
+	}
+	counts := map[string]int{}
+	maps.Copy(counts, s.Counts)
+	counts[replytext.CountAfterStop] += n
+	s.Counts = counts
+}
 
 // hold appends a segment of a reply that goes on. Only the log of turns shows the segment: the context manager and the
 // environment get the reply when it is whole.
@@ -43,9 +81,9 @@ func (st *step) earlierSegments() *rollout.Message {
 	return new(st.agent.unparsed(slices.Clone(ids[:len(ids)-o.unrecorded])))
 }
 
-// record adds a parsed reply to the conversation, and stores the new state in the argument to. The turn gets its own
+// addReply adds a parsed reply to the conversation, and stores the new state in the argument to. The turn gets its own
 // copy of the reply, because the context manager may change or drop the one in the conversation.
-func (st *step) record(to *rollout.State, parsed *Taken) {
+func (st *step) addReply(to *rollout.State, parsed *Taken) {
 	a, t := st.agent, parsed.Turn
 	s, p := st.stateToAnswer(), st.prompt
 	a.numberCalls(s, parsed)

@@ -134,7 +134,7 @@ func (x *exchange) endsReply(t *rollout.Turn, hit stopHit) bool {
 // endAtWindow ends a reply whose latest segment has filled a context of unknown length. The environment must get the
 // truncated reply, as it would without segments. Other branches share the latest segment, so a new turn without ids
 // delivers the reply.
-func (x *exchange) endAtWindow() *Taken {
+func (x *exchange) endAtWindow() *rollout.Turn {
 	last := x.open.last
 	t := rollout.NewTurn(x.Prompt.Tokens, rollout.Completion{Logprobs: last.Logprobs[:0], LogprobMode: last.LogprobMode, Finish: rollout.FinishLength, Matched: -1, Exact: true})
 	t.Sampling = last.Sampling
@@ -142,5 +142,5 @@ func (x *exchange) endAtWindow() *Taken {
 	if len(last.Arrays) > 0 {
 		t.Earlier = last
 	}
-	return x.read(t, stopHit{})
+	return t
 }

@@ -57,7 +57,7 @@ func (a *Agent) step(ctx context.Context, s *rollout.State, d replyKind) (err er
 	if err := st.prepare(); err != nil {
 		return st.endIfRefused(ctx, err)
 	}
-	return st.run(ctx, st.sample)
+	return st.run(ctx, st.takeTurn)
 }
 
 // run carries out the decisions of [next] until the step is over. reply samples the policy's reply, or returns
@@ -175,38 +175,6 @@ func nextPosition(s *rollout.State) int {
 		return 0
 	}
 	return last.Manager + 1
-}
-
-// sample asks the policy for a reply or a segment of it, and appends the turn.
-func (st *step) sample(ctx context.Context) error {
-	if err := st.planAhead(ctx); err != nil {
-		return err
-	}
-	x := st.newExchange()
-	taken, err := x.take(ctx)
-	if errors.Is(err, policy.ErrContextFull) && st.open && st.reply.isUndisturbed(st.state) {
-		taken, err = x.endAtWindow(), nil
-	}
-	switch {
-	case err != nil:
-		return err
-	case taken.PictureToken:
-		return st.endWithReply(ctx, taken)
-	case st.agent.holdsSegments() && taken.Action.Kind() == rollout.ActionTokenChunk:
-		st.hold(taken)
-		return nil
-	}
-	if err := st.apply(ctx, taken); err != nil {
-		return err
-	}
-	if st.wanted == byBudget && st.wantsAnswer() && st.agent.unchosen.steps {
-		// The safety limit has forced this answer.
-		st.state.Truncated = true
-	}
-	if st.wantsAnswer() && !ended(st.state) {
-		return st.agent.end(ctx, st.state, rollout.StopMaxSteps, nil)
-	}
-	return nil
 }
 
 // endIfRefused ends the rollout if err says that the chat template cannot render the conversation. The policy's own

@@ -80,7 +80,11 @@ func (a *Agent) Take(ctx context.Context, e *Expansion, r *Request) (*Taken, err
 		return nil, fmt.Errorf("the training sequence has reached agent.max_response_tokens: %w", policy.ErrContextFull)
 	}
 	x := &exchange{Request: *r, agent: a, task: &e.Task, branch: e.Branch, budget: &b, open: new(newReply(&r.Prompt))}
-	return x.take(ctx)
+	t, hit, err := x.generate(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return x.read(t, hit), nil
 }
 
 // Room returns how many ids the next reply may have, if the rollout has sampled spent ids so far.
@@ -118,17 +122,6 @@ func (st *step) newExchange() *exchange {
 		x.segments = nil
 	}
 	return x
-}
-
-func (x *exchange) take(ctx context.Context) (*Taken, error) {
-	if err := checkPictureCount(x.Prompt.Tokens); err != nil {
-		return nil, err
-	}
-	t, hit, err := x.generate(ctx, x.parameters())
-	if err != nil {
-		return nil, err
-	}
-	return x.read(t, hit), nil
 }
 
 func (x *exchange) parameters() rollout.SamplingParams {
