@@ -238,8 +238,10 @@ func (inexact) Abilities() policy.Abilities { return policy.Abilities{} }
 
 type chunksOnly struct{ contexts.Base }
 
-func (chunksOnly) Defaults() contexts.Defaults {
-	return contexts.Defaults{Action: rollout.ActionTokenChunk, BranchPoints: rollout.EveryDecision{}}
+func (m chunksOnly) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.Defaults = contexts.Defaults{Action: rollout.ActionTokenChunk, BranchPoints: rollout.EveryDecision{}}
+	return can
 }
 
 func TestPartsThatDoNotFitAreRefused(t *testing.T) {

@@ -100,7 +100,7 @@ func (st *step) turnsOfFold(m *compactor, asked *contexts.Asked, returned []*rol
 		case at >= 0:
 			recorded[at] = withMarksOf(recorded[at], t)
 			all = append(all, recorded[at])
-		case m.returnsOnlyNewTurns() || !inLog(st.state, isSame):
+		case m.recordsNewTurns() && slices.ContainsFunc(asked.Others, isSame) || !inLog(st.state, isSame):
 			// A turn that is in the log already is skipped. A question in the background can have ended
 			// in time for an earlier fold.
 			own = append(own, t)
@@ -128,16 +128,9 @@ func sameRequest(a, b *rollout.Turn) bool {
 	return hasSameSeed && a.Context.Len() == b.Context.Len() && a.Context.HasPrefix(b.Context)
 }
 
-// returnsOnlyNewTurns reports whether no turn of a fold can be in the log already, so that a long log need not be
-// searched. [contexts.Summarize] samples its notes in each call, with seeds that come from the length of the log. A
-// wrapper, a hook or a plan can give older turns. The receiver may be nil.
-func (m *compactor) returnsOnlyNewTurns() bool {
-	if m == nil {
-		return false
-	}
-	_, ok := m.Compactor.(*contexts.Summarize)
-	return ok
-}
+// recordsNewTurns reports whether no turn in the manager's record can be in the log already, so that a long log need
+// not be searched. A hook or a plan can give older turns. The receiver may be nil.
+func (m *compactor) recordsNewTurns() bool { return m != nil && m.can.RecordsNewTurns }
 
 func inLog(s *rollout.State, matches func(*rollout.Turn) bool) bool {
 	for t := range s.Backward() {

@@ -252,7 +252,13 @@ func TestRootOnlyCannotBeBranched(t *testing.T) {
 // refusing is a context manager that cannot initialize a rollout.
 type refusing struct{ contexts.AppendOnly }
 
-func (refusing) Initialize(context.Context, rollout.State, contexts.Agent) (rollout.State, error) {
+func (m refusing) Abilities() contexts.Abilities {
+	can := m.AppendOnly.Abilities()
+	can.Initialize = m.initialize
+	return can
+}
+
+func (refusing) initialize(context.Context, rollout.State, contexts.Agent) (rollout.State, error) {
 	return rollout.State{}, errors.New("no counter")
 }
 

@@ -221,7 +221,7 @@ func (st *step) compaction(m *compactor, why contexts.Reason) *contexts.Compacti
 	if st.open {
 		c.OpenIDs = append([]rollout.TokenID{}, shownIDs(s, st.reply.last)...)
 	}
-	if !m.noMessages {
+	if !m.can.NoMessages {
 		c.Messages = editable(c.Live().AppendTo(nil))
 	}
 	return c

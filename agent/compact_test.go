@@ -41,7 +41,9 @@ func TestCompactionCostsAStepAndStartsARegion(t *testing.T) {
 // everyTime is a trigger of a user.
 type everyTime struct{}
 
-func (everyTime) Fires(rollout.Tokens, any) bool { return true }
+func (everyTime) Fires(contexts.TriggerInput) bool { return true }
+
+func (everyTime) Abilities() contexts.TriggerAbilities { return contexts.TriggerAbilities{} }
 
 func TestAPromptIsSentAlthoughTheTriggerFiresAgain(t *testing.T) {
 	m := keepLast{Trigger: contexts.NewAnyOf(everyTime{})}
@@ -124,7 +126,11 @@ type asking struct {
 	asked    *[]contexts.Reason
 }
 
-func (m asking) CompactsOnOverflow() bool { return m.overflow }
+func (m asking) Abilities() contexts.Abilities {
+	can := m.keepLast.Abilities()
+	can.WhenFull, can.WhenTight = m.overflow, m.overflow
+	return can
+}
 
 func (m asking) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
 	*m.asked = append(*m.asked, c.Reason)

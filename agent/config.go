@@ -213,9 +213,6 @@ func New(cfg Config) (*Agent, error) {
 	if err := errors.Join(unmade.Check(cfg.Policy), unmade.Check(cfg.Env)); err != nil {
 		return nil, fmt.Errorf("agent: %w", err)
 	}
-	if _, isList := cfg.Context.(*contexts.List); !isList {
-		cfg.Context = contexts.Members(cfg.Context)[0].Manager // completes the literal of a built-in manager
-	}
 	a := &Agent{cfg: cfg, can: cfg.Policy.Abilities(), envCan: cfg.Env.Abilities(), parsers: &taskParsers{given: cfg.Parser}}
 	a.manager = abilitiesOf(cfg.Context)
 	a.tools = slices.Concat(a.envCan.Tools, a.manager.tools)

@@ -53,7 +53,7 @@
 //
 //   - Between two requests each manager acts at most once, in the order of the list. One that declines costs nothing.
 //   - One that sets [contexts.Result].Again is called next, unless line 1 or 2 holds. Those calls share one step.
-//   - The built-in managers fold a tight context. One that is no [contexts.OverflowCompactor] waits until it is full.
+//   - The built-in managers fold a tight context. One without [contexts.Abilities].WhenTight waits until it is full.
 //   - A reply that the environment can score must follow. So a fold takes the last step only if FinalAnswer is on,
 //     and the environment reads that answer. Otherwise only a tight context is folded there, and that costs no step.
 //   - When no step is left, only the trigger of a free manager counts. A tight context is still folded.

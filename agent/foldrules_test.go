@@ -248,17 +248,18 @@ func TestWhichFoldsAReplayCannotRepeat(t *testing.T) {
 	} {
 		st := a.newStep(new(rollout.NewState(rollout.Task{}, nil, []int{1}, c.workspace)), ordinaryReply)
 		res := &contexts.Result{State: c.state, Turns: []*rollout.Turn{{Transition: &rollout.Transition{ToolCalls: c.calls}}}}
-		assert.Equal(t, c.want, st.rewriteOf(&compactor{}, res).ChangedSession, name)
+		assert.Equal(t, c.want, st.rewriteOf(&compactor{can: &contexts.Abilities{}}, res).ChangedSession, name)
 	}
 }
 
+// withoutAbilities has none of the functions that [contexts.Base] gives.
+type withoutAbilities struct{ contexts.Manager }
+
+func (withoutAbilities) Abilities() contexts.Abilities { return contexts.Abilities{Compacts: true} }
+
 func TestAManagerWithoutBaseFoldsAndBranches(t *testing.T) {
-	var m struct {
-		contexts.Manager
-		contexts.Compactor
-	}
-	m.Manager = contexts.Base{}
-	m.Compactor = once{compact: func(_ context.Context, c *contexts.Compaction) (contexts.Result, error) {
+	var m withoutAbilities
+	m.Manager = once{compact: func(_ context.Context, c *contexts.Compaction) (contexts.Result, error) {
 		return contexts.Result{Messages: c.Seed}, nil
 	}}
 	a := newAgent(t, Config{Policy: scripted.New(scripted.Say(note("a"), note("b"))), Env: &envtest.Replayed{}, Context: m})

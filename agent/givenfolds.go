@@ -110,10 +110,10 @@ func (f *prefixPlayer) tryCompaction(ctx context.Context, st *step) (s rollout.S
 // is used up would refuse the rest of the solved conversation.
 func (f *prefixPlayer) relieveDue(st *step) error {
 	for _, m := range f.manager.compactors {
-		if m.relieve == nil || !st.fires(&m) {
+		if m.can.Relieve == nil || !st.fires(&m) {
 			continue
 		}
-		state, err := m.relieve(f.current.Env)
+		state, err := m.can.Relieve(f.current.Env)
 		if err != nil {
 			return fmt.Errorf("reset the trigger of task %s: %w", f.current.Task.ID, err)
 		}

@@ -21,8 +21,10 @@ type deciding struct {
 	decide func(context.Context, *contexts.Compaction) (contexts.Result, error)
 }
 
-func (deciding) Schedule() contexts.Schedule {
-	return contexts.Schedule{InReply: true, StepOnlyIfAsked: true}
+func (m deciding) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.InReply, can.StepOnlyIfAsked = true, true
+	return can
 }
 
 func (m deciding) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
@@ -36,7 +38,9 @@ func (m deciding) Compact(ctx context.Context, c contexts.Compaction) (contexts.
 
 type eachTurn struct{}
 
-func (eachTurn) Fires(rollout.Tokens, any) bool { return true }
+func (eachTurn) Fires(contexts.TriggerInput) bool { return true }
+
+func (eachTurn) Abilities() contexts.TriggerAbilities { return contexts.TriggerAbilities{} }
 
 // undistracted says its replies in order, whatever it still sees of them. It answers "Notes?" with "n".
 func undistracted(replies ...string) scripted.Script {

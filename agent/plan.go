@@ -10,7 +10,6 @@ import (
 	"focus/internal/host/account"
 	"focus/internal/turn/branchdata"
 	"focus/internal/turn/content"
-	"focus/policy"
 	"focus/rollout"
 )
 
@@ -19,13 +18,6 @@ import (
 //
 // No reply sees the notes before the fold is due. So they join the log only there, and are credited with what follows
 // from there. A branch that forks between the plan and the fold samples its own notes.
-
-// planner is a context manager that chooses a fold before it is due, so that the notes can be written in
-// the background.
-type planner interface {
-	ShouldPlan(rollout.State, policy.Prompt, contexts.Agent) bool
-	Plan(context.Context, contexts.Compaction) (contexts.Plan, error)
-}
 
 // plan is a fold that a context manager has chosen ahead of time, and that the rollout has not yet made.
 // It never changes.
@@ -92,10 +84,10 @@ func (st *step) planAhead(ctx context.Context) error {
 func (st *step) makePlan(ctx context.Context) error {
 	defer account.Begin(ctx, account.Methods).End()
 	for _, m := range st.agent.manager.compactors {
-		if m.planner == nil || !m.planner.ShouldPlan(branchdata.AtPosition(st.state, m.position), st.prompt, st.agent) {
+		if m.can.Plan == nil || !m.can.ShouldPlan(branchdata.AtPosition(st.state, m.position), st.prompt, st.agent) {
 			continue
 		}
-		tokens := m.maxNotes(st.agent)
+		tokens := m.can.MaxNotesTokens(st.agent)
 		if !st.sparesNotes(tokens) {
 			continue
 		}
@@ -104,7 +96,7 @@ func (st *step) makePlan(ctx context.Context) error {
 		replacesLost := branchdata.Get[*plan](st.state) != nil
 		st.setPlan(nil)
 		c := st.compaction(&m, contexts.ReasonThreshold)
-		made, err := m.planner.Plan(ctx, *c)
+		made, err := m.can.Plan(ctx, *c)
 		if errors.Is(err, contexts.ErrDeclined) {
 			continue
 		}

@@ -25,13 +25,19 @@ type planning struct {
 	planned []rollout.Message
 }
 
-func (m planning) MaxNotesTokens(contexts.Agent) int { return m.tokens }
+func (m planning) Abilities() contexts.Abilities {
+	can := m.once.Abilities()
+	can.ShouldPlan = m.shouldPlan
+	can.Plan = m.plan
+	can.MaxNotesTokens = func(contexts.Agent) int { return m.tokens }
+	return can
+}
 
-func (m planning) ShouldPlan(s rollout.State, _ policy.Prompt, _ contexts.Agent) bool {
+func (m planning) shouldPlan(s rollout.State, _ policy.Prompt, _ contexts.Agent) bool {
 	return branchdata.Position(&s) == m.position
 }
 
-func (m planning) Plan(context.Context, contexts.Compaction) (contexts.Plan, error) {
+func (m planning) plan(context.Context, contexts.Compaction) (contexts.Plan, error) {
 	return contexts.Plan{
 		Ask: func(context.Context, contexts.Compaction) (contexts.Result, error) {
 			return contexts.Result{Messages: m.planned}, nil

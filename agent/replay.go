@@ -180,10 +180,10 @@ func replyOf(s *rollout.State, t *rollout.Turn) rollout.Message {
 func (a *Agent) relieveUpTo(turn int, session *env.Session, rewrites []rollout.Rewrite) ([]rollout.Rewrite, error) {
 	for ; len(rewrites) > 0 && rewrites[0].At <= turn; rewrites = rewrites[1:] {
 		for _, m := range a.manager.compactors {
-			if m.relieve == nil || m.position != rewrites[0].Manager {
+			if m.can.Relieve == nil || m.position != rewrites[0].Manager {
 				continue
 			}
-			state, err := m.relieve(session.State)
+			state, err := m.can.Relieve(session.State)
 			if err != nil {
 				return nil, fmt.Errorf("reset the trigger: %w", err)
 			}

@@ -122,8 +122,8 @@ func (st *step) rewrite(m *compactor, res *contexts.Result) (err error) {
 	s := st.state
 	rewrite := st.rewriteOf(m, res)
 	state := res.State
-	if m.relieve != nil {
-		state, err = m.relieve(state)
+	if m.can.Relieve != nil {
+		state, err = m.can.Relieve(state)
 		if err != nil {
 			return fmt.Errorf("relieve task %s, branch %q: %w", s.Task.ID, s.Branch, err)
 		}
@@ -166,8 +166,8 @@ func (st *step) markNotes(turns []*rollout.Turn, writes []contexts.Write) {
 func (st *step) rewriteOf(m *compactor, res *contexts.Result) rollout.Rewrite {
 	a, s := st.agent, st.state
 	r := rollout.Rewrite{Effect: res.Effect, Reason: string(st.reason), Manager: m.position, Before: st.prompt.Tokens.Len()}
-	if m.tokenLimit != nil {
-		r.TokenLimit = m.tokenLimit(a)
+	if m.can.TokenLimit != nil {
+		r.TokenLimit = m.can.TokenLimit(a)
 	}
 	if n := len(res.Turns); n > 0 {
 		r.Notes = true

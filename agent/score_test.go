@@ -248,7 +248,11 @@ type scoringManager struct {
 	score func(context.Context, *contexts.Compaction) error
 }
 
-func (scoringManager) HasTrigger() bool { return true }
+func (m scoringManager) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.WhenFull = true
+	return can
+}
 
 func (scoringManager) ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool { return true }
 

@@ -45,11 +45,9 @@ func SegmentsAreSteps(m contexts.Manager, p parser.Parser) bool {
 		return false
 	}
 	if parser.Unnamed(p) {
-		own, ok := contexts.As[contexts.Defaulter](m)
-		return ok && own.Defaults().Action == rollout.ActionTokenChunk
+		return m.Abilities().Defaults.Action == rollout.ActionTokenChunk
 	}
-	_, isList := contexts.As[*contexts.List](m)
-	return readsChunks(p) && !isList
+	return readsChunks(p) && m.Abilities().Members == nil
 }
 
 func readsChunks(p parser.Parser) bool {

@@ -115,8 +115,8 @@ func (st *step) findCandidates() {
 	st.again = calls.isOpen() && len(st.compactors) > 0 && st.compactors[0].position == calls.position
 	for _, m := range st.compactors {
 		c := candidate{foldRules: m.foldRules}
-		if m.maxNotes != nil && st.tokens.limit > 0 {
-			c.notes = m.maxNotes(st.agent)
+		if m.can.MaxNotesTokens != nil && st.tokens.limit > 0 {
+			c.notes = m.can.MaxNotesTokens(st.agent)
 		}
 		if q, ok := branchdata.Get[lastQuestions](st.state)[m.position]; ok && q.after == taskTurns(st.state) {
 			c.passed, c.passedFull = true, q.full

@@ -63,7 +63,7 @@ func (st *step) mayGoOnUnfolded(m *compactor, c *contexts.Compaction, bad *conte
 	}
 	// A fold that must reset the environment's counter of calls cannot be skipped. The environment would refuse
 	// whatever the model does next.
-	return m.mustRelieve == nil || !m.mustRelieve(c)
+	return m.can.MustRelieve == nil || !m.can.MustRelieve(c)
 }
 
 // lacksRoom reports whether a limit on tokens leaves too little for one more reply. A tight context of 128,000 tokens
@@ -125,8 +125,8 @@ func (st *step) penaltyOfNotes(m *compactor, last *rollout.Turn) float64 {
 		return 0
 	}
 	penalty := math.Ldexp(firstNotesPenalty, -foldnotes.Discarded(st.state).Len())
-	if m.penaltyCap != nil {
-		penalty = max(0, min(penalty, *m.penaltyCap+st.state.Scores().Penalty))
+	if m.can.PenaltyCap != nil {
+		penalty = max(0, min(penalty, *m.can.PenaltyCap+st.state.Scores().Penalty))
 	}
 	return penalty
 }

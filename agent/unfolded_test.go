@@ -22,7 +22,11 @@ type fallible struct {
 	counterIsSpent bool
 }
 
-func (m fallible) MustRelieve(*contexts.Compaction) bool { return m.counterIsSpent }
+func (m fallible) Abilities() contexts.Abilities {
+	can := m.everyTurn.Abilities()
+	can.MustRelieve = func(*contexts.Compaction) bool { return m.counterIsSpent }
+	return can
+}
 
 func newFallible(verdicts string) fallible {
 	return fallible{compact: func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {

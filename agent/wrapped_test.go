@@ -301,7 +301,7 @@ func TestAResultWithoutMessagesIsRefused(t *testing.T) {
 	}
 }
 
-// layer has each optional method, and notes its name when one is called.
+// layer notes its name when one of its functions is called.
 type layer struct {
 	contexts.Manager
 	name  string
@@ -330,61 +330,30 @@ func (m compactingLayer) Compact(_ context.Context, c contexts.Compaction) (cont
 
 type optionalLayer struct{ layer }
 
-func (m optionalLayer) Defaults() contexts.Defaults {
-	m.note("Defaults")
-	return contexts.AppendOnly{}.Defaults()
-}
-
-func (m optionalLayer) CheckPolicy(policy.Policy) error {
-	m.note("CheckPolicy")
-	return nil
-}
-
-func (m optionalLayer) Initialize(_ context.Context, s rollout.State, _ contexts.Agent) (rollout.State, error) {
-	m.note("Initialize")
-	return s, nil
-}
-
-func (m optionalLayer) Schemas() []rollout.ToolSchema {
-	m.note("Schemas")
-	return nil
-}
-
-func (m optionalLayer) Schedule() contexts.Schedule {
-	m.note("Schedule")
-	return contexts.Schedule{}
-}
-
-func (m optionalLayer) Relieve(state any) (any, error) {
-	m.note("Relieve")
-	return state, nil
-}
-
-func (m optionalLayer) CompactsOnOverflow() bool {
-	m.note("CompactsOnOverflow")
-	return false
-}
-
-func (m optionalLayer) Segmentation() (contexts.Segmentation, bool) {
-	m.note("Segmentation")
-	return contexts.Segmentation{}, false
+func (m optionalLayer) Abilities() contexts.Abilities {
+	can := m.Manager.Abilities()
+	can.CheckPolicy = func(policy.Policy) error {
+		m.note("CheckPolicy")
+		return nil
+	}
+	can.Initialize = func(_ context.Context, s rollout.State, _ contexts.Agent) (rollout.State, error) {
+		m.note("Initialize")
+		return s, nil
+	}
+	can.Relieve = func(state any) (any, error) {
+		m.note("Relieve")
+		return state, nil
+	}
+	return can
 }
 
 type hiddenManager interface{ contexts.Manager }
-
-type unwrapping struct {
-	contexts.Manager
-	inner contexts.Manager
-}
-
-func (m unwrapping) Unwrap() contexts.Manager { return m.inner }
 
 func TestTheOutermostMethodWins(t *testing.T) {
 	for name, between := range map[string]func(contexts.Manager) contexts.Manager{
 		"nothing":             func(m contexts.Manager) contexts.Manager { return m },
 		"a pointer":           func(m contexts.Manager) contexts.Manager { return &struct{ contexts.Manager }{m} },
 		"a private interface": func(m contexts.Manager) contexts.Manager { return struct{ hiddenManager }{m} },
-		"Unwrap":              func(m contexts.Manager) contexts.Manager { return unwrapping{contexts.Base{}, m} },
 	} {
 		for _, inList := range []bool{false, true} {
 			calls := map[string]string{}
@@ -400,7 +369,7 @@ func TestTheOutermostMethodWins(t *testing.T) {
 			}
 			s := playTask(t, newAgent(t, Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: m}))
 			assert.Equal(t, 1, s.Compactions, name)
-			assert.Len(t, calls, 10, name)
+			assert.Len(t, calls, 5, name)
 			for method, caller := range calls {
 				assert.Equal(t, "outer", caller, "%s: %s", name, method)
 			}
@@ -408,47 +377,62 @@ func TestTheOutermostMethodWins(t *testing.T) {
 	}
 }
 
-type compactByPointer struct{ contexts.Manager }
+// Each of these has a method in place of an ability.
+type (
+	unwrapping   struct{ contexts.Base }
+	initializing struct{ contexts.Base }
+	overflowing  struct{ contexts.KeepRecent }
+	relieving    struct{ contexts.StateCounter }
+)
 
-func (*compactByPointer) Compact(context.Context, contexts.Compaction) (contexts.Result, error) {
-	return contexts.Result{}, contexts.ErrDeclined
+func (unwrapping) Unwrap() contexts.Manager { return contexts.AppendOnly{} }
+
+func (initializing) Initialize(_ context.Context, s rollout.State, _ contexts.Agent) (rollout.State, error) {
+	return s, nil
 }
 
-// besideBase has the ShouldCompact of its own Base, and every other ability of the manager that it holds.
-type besideBase struct {
-	contexts.Base
-	held contexts.Manager
+func (overflowing) CompactsOnOverflow() bool { return false }
+
+func (relieving) Relieve(state any) (any, error) { return state, nil }
+
+// halfPlanner does not say how long its notes are.
+type halfPlanner struct{ planning }
+
+func (m halfPlanner) Abilities() contexts.Abilities {
+	can := m.planning.Abilities()
+	can.MaxNotesTokens = nil
+	return can
 }
-
-func (m besideBase) Unwrap() contexts.Manager { return m.held }
-
-func TestAWrapperWithABaseNeedsATriggerOnlyIfItHidesOne(t *testing.T) {
-	due := contexts.Base{Trigger: contexts.Turns{}}
-	for _, m := range []besideBase{{due, contexts.KeepRecent{Base: due}}, {held: contexts.AppendOnly{}}, {}} {
-		_, err := New(Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: m})
-		assert.NoError(t, err)
-	}
-}
-
-type dueByPointer struct{ contexts.Manager }
-
-func (*dueByPointer) ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool { return false }
 
 func TestAWrapperThatCannotWorkIsRefused(t *testing.T) {
 	recent := contexts.KeepRecent{Trigger: contexts.Turns{}}
 	var missing *contexts.Summarize
 	for want, m := range map[string]contexts.Manager{
-		"with a pointer receiver":          dueByPointer{recent},
-		"pass a pointer":                   compactByPointer{recent},
-		"hides the trigger":                besideBase{held: recent},
-		"wrap the managers of that list":   struct{ contexts.Manager }{contexts.WithoutStep(recent)},
-		"is a literal, which has no tools": struct{ contexts.Manager }{&contexts.ContextTools{}},
-		"no Compact method":                struct{ contexts.Manager }{recent.Base},
-		"is a nil *contexts.Summarize":     missing,
-		"nil *contexts.Summarize: check":   struct{ contexts.Manager }{missing},
+		"returns those of the manager inside": unwrapping{},
+		"sets the field Initialize":           contexts.WithoutStep(initializing{}),
+		"sets WhenFull and WhenTight":         overflowing{recent},
+		"has a method Check or Relieve":       contexts.KeepRecent{Trigger: contexts.NewAnyOf(relieving{})},
+		"set ShouldPlan and MaxNotesTokens":   halfPlanner{},
+		"wrap the managers of that list":      struct{ contexts.Manager }{contexts.WithoutStep(recent)},
+		"embeds a list":                       struct{ *contexts.List }{contexts.WithoutStep(recent)},
+		"no Compact method":                   contexts.AppendOnly{Base: recent.Base},
+		"is a nil *contexts.Summarize":        missing,
+		"nil *contexts.Summarize: check":      struct{ contexts.Manager }{missing},
 	} {
 		_, err := New(Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: m})
 		assert.ErrorContains(t, err, want)
+	}
+}
+
+func TestACompactionThatAManagerCannotMakeStopsTheJob(t *testing.T) {
+	for want, m := range map[string]contexts.Manager{
+		"no Compact method": struct{ contexts.Base }{contexts.Base{Trigger: contexts.Turns{}}},
+		"set Compacts":      decidingLayer{layer{compactingLayer{layer{Manager: contexts.AppendOnly{}}}, "outer", map[string]string{}}},
+	} {
+		a := newAgent(t, Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: m})
+		_, err := a.Play(t.Context(), Expansion{Task: rollout.Task{ID: "t"}, Branch: "0"})
+		assert.ErrorContains(t, err, want)
+		assert.Equal(t, blame.Job, blame.Of(err), want)
 	}
 }
 
@@ -494,13 +478,11 @@ func TestBuiltInNotesAtTheSameTimeHaveTheirOwnSeeds(t *testing.T) {
 
 type scheduled struct{ contexts.Manager }
 
-func (scheduled) Schedule() contexts.Schedule {
-	return contexts.Schedule{StepOnlyIfAsked: true, NoMessages: true}
+func (m scheduled) Abilities() contexts.Abilities {
+	can := m.Manager.Abilities()
+	can.StepOnlyIfAsked, can.NoMessages = true, true
+	return can
 }
-
-type halfPlanner struct{ contexts.Manager }
-
-func (halfPlanner) ShouldPlan(rollout.State, policy.Prompt, contexts.Agent) bool { return true }
 
 func TestTheAgentFindsTheRulesOfAWrappedManager(t *testing.T) {
 	of := func(m contexts.Manager) (*abilities, compactor) {
@@ -509,18 +491,18 @@ func TestTheAgentFindsTheRulesOfAWrappedManager(t *testing.T) {
 		require.Len(t, can.compactors, 1)
 		return can, can.compactors[0]
 	}
-	prefix, err := contexts.NewPrefixSummary(contexts.PrefixSummaryConfig{})
+	prefix, err := contexts.NewPrefixSummary(contexts.PrefixSummaryConfig{BackgroundTokens: 100})
 	require.NoError(t, err)
 	can, c := of(prefix)
 	assert.True(t, can.plans)
 	assert.True(t, c.whenTight)
-	assert.NotNil(t, c.tokenLimit)
+	assert.NotNil(t, c.can.TokenLimit)
 
-	can, c = of(scheduled{halfPlanner{contexts.Summarize{}}})
+	can, c = of(scheduled{&contexts.Summarize{}})
 	assert.False(t, can.plans)
-	assert.NotNil(t, c.maxNotes)
-	assert.NotNil(t, c.mustRelieve)
-	assert.True(t, c.noMessages)
+	assert.NotNil(t, c.can.MaxNotesTokens)
+	assert.NotNil(t, c.can.MustRelieve)
+	assert.True(t, c.can.NoMessages)
 	assert.Equal(t, stepIfAsked, c.cost)
 
 	_, c = of(once{Trigger: eachTurn{}})
@@ -531,7 +513,5 @@ func TestTheAgentFindsTheRulesOfAWrappedManager(t *testing.T) {
 	list, err := contexts.Combine(contexts.Segments{Tokens: 7})
 	require.NoError(t, err)
 	assert.NoError(t, managerFault(struct{ contexts.Manager }{list}), "it hides no compaction")
-	assert.Error(t, managerFault(struct{ *contexts.List }{list}))
-	assert.NoError(t, managerFault(compactByPointer{contexts.Base{}}), "it passes over no wrapped Compact")
 	assert.Equal(t, 7, abilitiesOf(struct{ contexts.Manager }{contexts.Segments{Tokens: 7}}).defaults.MaxTokens)
 }

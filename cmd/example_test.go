@@ -12,7 +12,6 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/calculator"
-	"focus/rollout"
 	"focus/search/credit"
 )
 
@@ -56,7 +55,9 @@ type Long struct {
 }
 
 // Fires compares the prompt's length.
-func (l Long) Fires(prompt rollout.Tokens, _ any) bool { return prompt.Len() > l.IDs }
+func (l Long) Fires(in contexts.TriggerInput) bool { return in.Prompt.Len() > l.IDs }
+
+func (Long) Abilities() contexts.TriggerAbilities { return contexts.TriggerAbilities{} }
 
 // Tail keeps the task and the last messages.
 type Tail struct {

@@ -186,7 +186,7 @@ func TestALiteralWorksOrIsRefused(t *testing.T) {
 // Otherwise the test above would compare managers that have done nothing.
 func TestTheManagersOfTheLiteralsAct(t *testing.T) {
 	whole := checked(digestOf(t, contexts.AppendOnly{}))
-	for _, part := range []any{contexts.Summarize{}, contexts.MaskObservations{}, contexts.PrefixSummary{}, &contexts.ContextTools{}, contexts.Workspace{}, &contexts.Turns{}} {
+	for _, part := range []any{&contexts.Summarize{}, &contexts.MaskObservations{}, &contexts.PrefixSummary{}, &contexts.ContextTools{}, &contexts.Workspace{}, &contexts.Turns{}} {
 		assert.NotEqual(t, whole, checked(digestOf(t, part)), "%T", part)
 	}
 }

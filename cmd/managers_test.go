@@ -35,17 +35,19 @@ type choosing struct {
 	points rollout.BranchPoints
 }
 
-func (m choosing) Defaults() contexts.Defaults {
-	return contexts.Defaults{FinalAnswer: true, BranchPoints: m.points}
+func (m choosing) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.Defaults.BranchPoints = m.points
+	return can
 }
 
 // shorter changes one of the usual defaults.
 type shorter struct{ contexts.AppendOnly }
 
-func (m shorter) Defaults() contexts.Defaults {
-	d := m.AppendOnly.Defaults()
-	d.MaxTokens = 64
-	return d
+func (m shorter) Abilities() contexts.Abilities {
+	can := m.AppendOnly.Abilities()
+	can.Defaults.MaxTokens = 64
+	return can
 }
 
 // forkTurns returns after how many turns the trees of a run fork, apart from their roots.
@@ -128,7 +130,7 @@ func TestRegisteredKindsChooseBranchPoints(t *testing.T) {
 	}
 }
 
-// compacting has Compact, and nothing that calls it.
+// compacting has Compact, and needs a trigger or a ShouldCompact.
 type compacting struct{ contexts.Base }
 
 func (compacting) Compact(context.Context, contexts.Compaction) (contexts.Result, error) {
@@ -139,26 +141,16 @@ type deciding struct{ compacting }
 
 func (deciding) ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool { return true }
 
-type byPointer struct{ contexts.Base }
-
-func (*byPointer) Compact(context.Context, contexts.Compaction) (contexts.Result, error) {
-	return contexts.Result{}, contexts.ErrDeclined
-}
-
 func TestAJobWarnsOfAManagerThatNeverCompacts(t *testing.T) {
 	for _, c := range []struct {
 		manager contexts.Manager
 		want    string
 	}{
-		{compacting{}, "cmd_test.compacting never compacts. Set its Trigger"},
 		{checked(contexts.Combine(deciding{}, contexts.KeepRecent{Keep: 2})), "contexts.KeepRecent never compacts. Set its Trigger"},
-		{byPointer{}, "pass a pointer"},
-		{forwarding{inner: &contexts.Summarize{}}, "never compacts. Its field inner does"},
-		{struct{ contexts.Manager }{compacting{}}, "never compacts. Set its Trigger"},
 		{struct{ contexts.Manager }{deciding{}}, ""},
 		{deciding{}, ""},
 		{compacting{contexts.Base{Trigger: contexts.Turns{}}}, ""},
-		{contexts.Summarize{}, ""},
+		{&contexts.Summarize{}, ""},
 	} {
 		j := talkJob(t)
 		j.Agent.Context = c.manager
@@ -237,10 +229,4 @@ func TestAJobStopsAtAResultWithoutTheTask(t *testing.T) {
 		require.ErrorContains(t, err, "[task-lost]", name)
 		assert.Zero(t, sum.Samples, name)
 	}
-}
-
-// forwarding holds a manager in a named field, and has only the methods of the interface.
-type forwarding struct {
-	contexts.Base
-	inner contexts.Manager
 }

@@ -34,7 +34,11 @@ func (p *countedScores) Abilities() policy.Abilities {
 // showsItsScore replaces the history by the sum of the logprobs of the last reply.
 type showsItsScore struct{ contexts.Base }
 
-func (showsItsScore) Schedule() contexts.Schedule { return contexts.Schedule{StepOnlyIfAsked: true} }
+func (m showsItsScore) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.StepOnlyIfAsked = true
+	return can
+}
 
 func (showsItsScore) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
 	got, err := c.Score(ctx, rollout.ScoreRequest{Messages: c.Seed, Turns: []*rollout.Turn{c.Rollout.Last()}})

@@ -198,7 +198,9 @@ func (m faultyCompact) Compact(context.Context, contexts.Compaction) (contexts.R
 
 type faultyTrigger struct{ fault }
 
-func (t faultyTrigger) Fires(rollout.Tokens, any) bool { return t.fault() != nil }
+func (t faultyTrigger) Fires(contexts.TriggerInput) bool { return t.fault() != nil }
+
+func (faultyTrigger) Abilities() contexts.TriggerAbilities { return contexts.TriggerAbilities{} }
 
 type faultyGenerate struct {
 	policy.Policy

@@ -147,11 +147,13 @@ type thinkingBudget struct {
 	wait, end   string
 }
 
-func (thinkingBudget) HasTrigger() bool { return true }
-
 func (thinkingBudget) ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool { return true }
 
-func (thinkingBudget) Schedule() contexts.Schedule { return contexts.Schedule{InReply: true} }
+func (m thinkingBudget) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.WhenFull, can.InReply = true, true
+	return can
+}
 
 func (m thinkingBudget) Compact(_ context.Context, c contexts.Compaction) (contexts.Result, error) {
 	res := contexts.Result{Unchanged: true}

@@ -71,9 +71,8 @@ type timedManager struct {
 
 func (m timedManager) Compact(ctx context.Context, c contexts.Compaction) (res contexts.Result, err error) {
 	m.Add(1)
-	inner, _ := contexts.CompactorOf(m.Manager)
 	var all sync.WaitGroup
-	all.Go(func() { res, err = inner.Compact(ctx, c) })
+	all.Go(func() { res, err = m.Manager.Compact(ctx, c) })
 	all.Wait()
 	// The turns are left out, and are still trained.
 	res.Turns = nil
@@ -82,12 +81,8 @@ func (m timedManager) Compact(ctx context.Context, c contexts.Compaction) (res c
 
 func managerRow(name string, roundCalls int, bare contexts.Manager, concrete ...contexts.Manager) partRow[contexts.Manager] {
 	return partRow[contexts.Manager]{name: name, make: func(t *testing.T) (cmd.Job, contexts.Manager, []contexts.Manager) {
-		if c, ok := bare.(contexts.Compactor); ok {
-			both := struct {
-				contexts.Manager
-				contexts.Compactor
-			}{bare, c}
-			return walkingJob(t, roundCalls), bare, append(slices.Clip(concrete), both, timedManager{bare, new(calls)})
+		if _, compacts := contexts.CompactorOf(bare); compacts {
+			return walkingJob(t, roundCalls), bare, append(slices.Clip(concrete), timedManager{bare, new(calls)})
 		}
 		return walkingJob(t, roundCalls), bare, concrete
 	}}
@@ -119,7 +114,7 @@ func managers() partKind[contexts.Manager] {
 			managerRow("mask", 0, mask, struct{ *contexts.MaskObservations }{mask}),
 			managerRow("summarize on a counter", 3, notes, struct{ *contexts.Summarize }{notes}, &struct{ contexts.Summarize }{*notes}),
 			managerRow("summarize a full context", 0, full, struct{ *contexts.Summarize }{full}),
-			managerRow("a literal", 0, contexts.Summarize{}),
+			managerRow("a literal", 0, &contexts.Summarize{}),
 			managerRow("prefix summary", 0, prefix, struct{ *contexts.PrefixSummary }{prefix}),
 			managerRow("in the background", 0, early, struct{ *contexts.PrefixSummary }{early}),
 			managerRow("context tools", 0, tools, struct{ *contexts.ContextTools }{tools}),
@@ -135,14 +130,14 @@ type countedTrigger struct {
 	*calls
 }
 
-func (c countedTrigger) Fires(prompt rollout.Tokens, state any) bool {
+func (c countedTrigger) Fires(in contexts.TriggerInput) bool {
 	c.Add(1)
-	return c.Trigger.Fires(prompt, state)
+	return c.Trigger.Fires(in)
 }
 
 func triggers() partKind[contexts.Trigger] {
-	row := func(name, refusal string, roundCalls int, bare contexts.Trigger, concrete ...contexts.Trigger) partRow[contexts.Trigger] {
-		return partRow[contexts.Trigger]{name: name, refusal: refusal, make: func(t *testing.T) (cmd.Job, contexts.Trigger, []contexts.Trigger) {
+	row := func(name string, roundCalls int, bare contexts.Trigger, concrete ...contexts.Trigger) partRow[contexts.Trigger] {
+		return partRow[contexts.Trigger]{name: name, make: func(t *testing.T) (cmd.Job, contexts.Trigger, []contexts.Trigger) {
 			return walkingJob(t, roundCalls), bare, concrete
 		}}
 	}
@@ -156,13 +151,13 @@ func triggers() partKind[contexts.Trigger] {
 		embed:    func(trigger contexts.Trigger) contexts.Trigger { return struct{ contexts.Trigger }{trigger} },
 		override: func(trigger contexts.Trigger, n *calls) contexts.Trigger { return countedTrigger{trigger, n} },
 		rows: []partRow[contexts.Trigger]{
-			row("prompt tokens", "", 0, tokens, struct{ contexts.PromptTokens }{tokens}),
-			row("the default of tokens", "set its Max", 0, contexts.PromptTokens{}, struct{ contexts.PromptTokens }{}),
-			row("turns", "wraps Turns", 0, contexts.Turns{Every: 3}, struct{ contexts.Turns }{contexts.Turns{Every: 3}}),
-			row("a counter", "", 3, contexts.StateCounter{}, struct{ contexts.StateCounter }{}),
-			row("a state", "", 0, contexts.OnState(func(fields int) bool { return fields == 9 })),
-			row("any of", "", 5, either, struct{ contexts.AnyOf }{either}),
-			row("any of, with turns", "wraps Turns", 0, contexts.NewAnyOf(tokens, contexts.Turns{Every: 2})),
+			row("prompt tokens", 0, tokens, struct{ contexts.PromptTokens }{tokens}),
+			row("the default of tokens", 0, contexts.PromptTokens{}, struct{ contexts.PromptTokens }{}),
+			row("turns", 0, contexts.Turns{Every: 3}, struct{ contexts.Turns }{contexts.Turns{Every: 3}}),
+			row("a counter", 3, contexts.StateCounter{}, struct{ contexts.StateCounter }{}),
+			row("a state", 0, contexts.OnState(func(fields int) bool { return fields == 9 })),
+			row("any of", 5, either, struct{ contexts.AnyOf }{either}),
+			row("any of, with turns", 0, contexts.NewAnyOf(tokens, contexts.Turns{Every: 2})),
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package contexts
 
 import (
+	"cmp"
 	"fmt"
 
 	"focus/policy"
@@ -17,16 +18,29 @@ type AppendOnly struct {
 	Continuation bool `yaml:"continuation"`
 }
 
-// CheckPolicy returns an error if Continuation is set and the policy does not work with
-// token ids.
-func (m AppendOnly) CheckPolicy(p policy.Policy) error {
-	if !m.Continuation {
-		return nil
+// Abilities says that the manager never compacts. With Continuation, it cuts a reply only at the agent's limit, and
+// refuses a policy that does not work with token ids.
+func (m AppendOnly) Abilities() Abilities {
+	can := m.keepingAbilities(is[AppendOnly])
+	can.OnlyAppends = is[AppendOnly]
+	can.Options = m
+	if m.Continuation {
+		can.Segmentation = &Segmentation{}
+		can.CheckPolicy = bothChecks(can.CheckPolicy, checkExact)
 	}
+	return can
+}
+
+func checkExact(p policy.Policy) error {
 	if !p.Abilities().ExactTokens {
 		return fmt.Errorf("context: continue a reply, as segments and continuation do: %w; choose a token-id policy such as server or local", policy.ErrInexact)
 	}
 	return nil
+}
+
+// bothChecks returns a check that gives the first error of two checks.
+func bothChecks(first, second func(policy.Policy) error) func(policy.Policy) error {
+	return func(p policy.Policy) error { return cmp.Or(first(p), second(p)) }
 }
 
 // Prepare sends the ids of an unfinished reply, so that the model continues it. In all
@@ -54,9 +68,6 @@ func (m AppendOnly) unfinished(rs rollout.State) *rollout.Turn {
 	return prev
 }
 
-// Segmentation cuts a reply only at the agent's limit, if Continuation is set.
-func (m AppendOnly) Segmentation() (Segmentation, bool) { return Segmentation{}, m.Continuation }
-
 // RecordReply adds a segment to the reply that it continues. Each segment holds only its
 // own ids in memory. They are joined when the whole reply is read.
 func (m AppendOnly) RecordReply(rs rollout.State, p policy.Prompt, reply rollout.Message, a Agent) rollout.State {
@@ -68,9 +79,4 @@ func (m AppendOnly) RecordReply(rs rollout.State, p policy.Prompt, reply rollout
 	reply.Earlier = &earlier
 	rs.Messages = rs.Messages.Truncate(n).Append(reply)
 	return rs
-}
-
-// Defaults asks for a final-answer turn and sparse checkpoints. These are no choice; see [BranchPointsOf].
-func (AppendOnly) Defaults() Defaults {
-	return Defaults{FinalAnswer: true, BranchPoints: defaultBranchPoints{}}
 }

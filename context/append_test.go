@@ -19,11 +19,11 @@ func TestSegmentsDefaults(t *testing.T) {
 	m := contexts.Segments{Tokens: 256}
 	require.Equal(t, contexts.Defaults{
 		MaxTokens: 256, FinalAnswer: false, Action: rollout.ActionTokenChunk, BranchPoints: rollout.EveryDecision{},
-	}, m.Defaults())
-	require.ErrorIs(t, m.CheckPolicy(words{}), policy.ErrInexact)
-	require.NoError(t, m.CheckPolicy(scripted.New(scripted.Say("x"))))
+	}, m.Abilities().Defaults)
+	require.ErrorIs(t, m.Abilities().CheckPolicy(words{}), policy.ErrInexact)
+	require.NoError(t, m.Abilities().CheckPolicy(scripted.New(scripted.Say("x"))))
 	for _, tokens := range []int{0, -1} {
-		err := contexts.Segments{Tokens: tokens}.CheckPolicy(scripted.New(nil))
+		err := contexts.Segments{Tokens: tokens}.Abilities().CheckPolicy(scripted.New(nil))
 		require.ErrorContains(t, err, "must be at least 1")
 	}
 }
@@ -43,12 +43,12 @@ func (a of) Policy() policy.Policy { return a.policy }
 
 func TestAppendOnlyDefaults(t *testing.T) {
 	var m contexts.AppendOnly
-	d := contexts.AppendOnly{}.Defaults()
+	d := contexts.AppendOnly{}.Abilities().Defaults
 	require.True(t, d.BranchPoints.Branchable(rollout.State{}), "the root")
 	d.BranchPoints = nil // TestBranchPointsOf has them
 	require.Equal(t, contexts.Defaults{FinalAnswer: true}, d)
-	require.NoError(t, m.CheckPolicy(words{}), "whole conversations need no exact ids")
-	require.ErrorIs(t, contexts.AppendOnly{Continuation: true}.CheckPolicy(words{}), policy.ErrInexact)
+	require.NoError(t, m.Abilities().CheckPolicy(words{}), "whole conversations need no exact ids")
+	require.ErrorIs(t, contexts.AppendOnly{Continuation: true}.Abilities().CheckPolicy(words{}), policy.ErrInexact)
 }
 
 // With Continuation the prompt has the exact ids of an unfinished reply. After a finished

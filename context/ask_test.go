@@ -234,7 +234,11 @@ func TestEachQuestionOfEachBranchHasItsOwnSeed(t *testing.T) {
 // inReply asks once, after the first segment.
 type inReply struct{ asker }
 
-func (inReply) Schedule() contexts.Schedule { return contexts.Schedule{InReply: true} }
+func (m inReply) Abilities() contexts.Abilities {
+	can := m.asker.Abilities()
+	can.InReply = true
+	return can
+}
 
 func (inReply) ShouldCompact(s rollout.State, _ policy.Prompt, _ contexts.Agent) bool {
 	return s.Len() == 1

@@ -2,6 +2,7 @@ package contexts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -16,8 +17,7 @@ import (
 // over to the next manager.
 type Base struct {
 	// Trigger decides when to compact; nil means never, unless the manager has its own
-	// ShouldCompact. A job warns of a Compact method that nothing calls. The agent refuses
-	// a manager that has a trigger and no Compact method.
+	// ShouldCompact. A manager with a trigger needs its own Compact.
 	Trigger Trigger
 }
 
@@ -95,29 +95,62 @@ func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, 
 
 // ShouldCompact reports whether the trigger fires.
 func (b Base) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
-	return firesOnTokens(&rs, p.Tokens.Len(), b.tokenLimits(a).trigger, a) || firesOtherwise(b.Trigger, &rs, p.Tokens)
+	return b.Trigger != nil && b.Trigger.Fires(TriggerInput{Prompt: p.Tokens, State: rs.Env, rollout: new(rs), agent: a})
 }
 
-// Initialize lets the trigger check that the environment's state has what it reads.
-func (b Base) Initialize(_ context.Context, rs rollout.State, a Agent) (rollout.State, error) {
-	if err := checkWrapped(b.Trigger, a); err != nil {
-		return rs, err
+// Compact declines a compaction by hand. Any other call stops the job, because the manager has asked for a compaction
+// that it cannot make.
+func (Base) Compact(_ context.Context, c Compaction) (Result, error) {
+	if c.Reason == ReasonManual {
+		return Result{}, ErrDeclined
 	}
-	if c, ok := outermost[StateChecker](b.Trigger, 0); ok {
-		if err := c.Check(rs.Env); err != nil {
+	return Result{}, blame.Mark(blame.Job, errors.New("the context manager has a trigger or a ShouldCompact, but no Compact method: add one"))
+}
+
+// Abilities has the usual defaults, and what follows from the trigger. CheckPolicy, Initialize, Relieve, MustRelieve
+// and TokenLimit are never nil, so your own function can call them.
+func (b Base) Abilities() Abilities {
+	trigger := abilitiesOfTrigger(b.Trigger)
+	return Abilities{
+		Defaults:    Defaults{FinalAnswer: true, BranchPoints: defaultBranchPoints{}},
+		CheckPolicy: func(policy.Policy) error { return trigger.fault },
+		Initialize:  b.initialize,
+		Compacts:    true, WhenFull: b.Trigger != nil,
+		Relieve: b.relieve, MustRelieve: b.mustRelieve, ReadsCounters: trigger.ReadsCounters,
+		TokenLimit:   func(a Agent) int { return b.tokenLimits(a).target },
+		lacksCompact: is[Base],
+	}
+}
+
+// foldingAbilities are those of a built-in manager that compacts, which it also does if the context is almost full.
+func (b Base) foldingAbilities() Abilities {
+	can := b.Abilities()
+	can.WhenTight = can.WhenFull
+	return can
+}
+
+// keepingAbilities are those of a built-in manager without a Compact of its own. isItself tells it from its wrappers.
+func (b Base) keepingAbilities(isItself func(Manager) bool) Abilities {
+	can := b.Abilities()
+	can.Compacts = b.Trigger != nil
+	can.lacksCompact = isItself
+	return can
+}
+
+// initialize lets the trigger check that the environment's state has what it reads.
+func (b Base) initialize(_ context.Context, rs rollout.State, _ Agent) (rollout.State, error) {
+	if check := abilitiesOfTrigger(b.Trigger).Check; check != nil {
+		if err := check(rs.Env); err != nil {
 			return rs, fmt.Errorf("context trigger on task %s: %w", rs.Task.ID, err)
 		}
 	}
 	return rs, nil
 }
 
-// Relieve lets the trigger reset the state that made it fire.
-func (b Base) Relieve(state any) (any, error) {
-	if r, ok := outermost[Reliever](b.Trigger, 0); ok {
-		return r.Relieve(state)
+// relieve lets the trigger reset the state that made it fire.
+func (b Base) relieve(state any) (any, error) {
+	if relieve := abilitiesOfTrigger(b.Trigger).Relieve; relieve != nil {
+		return relieve(state)
 	}
 	return state, nil
 }
-
-// HasTrigger reports whether Trigger is set. [Compacts] also knows of a manager's own ShouldCompact.
-func (b Base) HasTrigger() bool { return b.Trigger != nil }

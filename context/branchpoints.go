@@ -3,7 +3,7 @@ package contexts
 import "focus/rollout"
 
 // defaultBranchPoints are the sparse checkpoints of a manager that has not chosen any. They have a type of their
-// own, so that they stay a default in a manager that embeds [AppendOnly] or begins with its Defaults.
+// own, so that they stay a default in a manager that embeds [Base] or begins with its abilities.
 type defaultBranchPoints struct{ rollout.SparseCheckpoints }
 
 // BranchPointsOf returns from which checkpoints a context manager lets a search continue, and whether the manager has
@@ -15,12 +15,8 @@ func BranchPointsOf(m Manager) (points rollout.BranchPoints, chosen bool) {
 	var choice rollout.BranchPoints
 	var unchosen rollout.BranchPoints = rollout.SparseCheckpoints{}
 	for _, each := range Members(m) {
-		own, ok := As[Defaulter](each.Manager)
-		if !ok {
-			continue
-		}
-		wanted := own.Defaults().BranchPoints
-		_, cuts := SegmentationOf(each.Manager)
+		can := AbilitiesOf(each.Manager)
+		wanted, cuts := can.Defaults.BranchPoints, can.Segmentation != nil
 		switch {
 		case wanted == nil, wanted == defaultBranchPoints{}:
 		case cuts && wanted == rollout.EveryDecision{}:

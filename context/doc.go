@@ -29,6 +29,9 @@
 //
 //	manager := Recent{contexts.Base{Trigger: contexts.PromptTokens{Max: 4096}}}
 //
+// All else that it can do is one value, its [Abilities]: defaults for the agent, tools, checks, and the rules by which
+// it is called. To change one, define the method Abilities, and begin with the value of what you embed.
+//
 // Besides changing messages, it can use the policy:
 //
 //   - [Compaction.AskOne] and [Compaction.Ask] sample a reply to any messages. That reply is trained.
@@ -45,8 +48,7 @@
 //   - A result without messages fails its rollout. A job warns of one that has no phrase of the task.
 //   - The agent leaves out a tool result whose call you have removed. agent.CheckResult finds the other faults of a result.
 //   - Compact is also called when a prompt cannot be sent. To compact as soon as the context is full,
-//     or never without the trigger, implement [OverflowCompactor].
-//   - The trigger on turns works only through [Base.ShouldCompact].
+//     or never without the trigger, change WhenTight and WhenFull of its [Abilities].
 //   - If you define Prepare, RecordReply or Apply, call that of [Base] in it, which hands over to the
 //     next manager of a [List].
 //   - [Base.Prepare] continues the ids of the last turn, so it shows no edit from Prepare or RecordReply.
@@ -55,25 +57,28 @@
 //
 // # A wrapper
 //
-// A manager that embeds another one, also as the interface [Manager], has all its abilities. Where both have a method,
-// the outer one is called. This one counts the folds of a manager that compacts:
+// A wrapper embeds another manager, also as the interface [Manager], and defines what it does differently. It can also
+// hold the manager in a field, and pass on all six methods. This one counts folds:
 //
-//		type counted struct {
-//			contexts.Manager
-//			folds *atomic.Int64
-//		}
+//	type counted struct {
+//		contexts.Manager
+//		folds *atomic.Int64
+//	}
 //
-//		func (m counted) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
-//			m.folds.Add(1)
-//			inner, _ := contexts.CompactorOf(m.Manager)
-//			return inner.Compact(ctx, c)
-//		}
+//	func (m counted) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
+//		m.folds.Add(1)
+//		return m.Manager.Compact(ctx, c)
+//	}
 //
-//	  - Each reply that the wrapped manager samples joins the rollout once, whatever result the wrapper returns.
-//	  - A second call of a built-in Compact has new seeds, so a wrapper can retry. Make such calls one after another.
-//	  - A [List] that compacts cannot be wrapped. Wrap its managers.
-//	  - A trigger that embeds another one has its Check and Relieve. It cannot embed [Turns], which only [Base] can count.
-//	    Around [PromptTokens] it fires whenever the prompt is too long, also against invariant 12.
+// Rules for a wrapper:
+//
+//   - Do not embed [Base] in it. It would have the abilities of Base, and not those of the manager in its field.
+//   - Each reply that the wrapped manager samples joins the rollout once, whatever result the wrapper returns.
+//   - A second call of a built-in Compact has new seeds, so a wrapper can retry. Make such calls one after another.
+//   - If it edits the messages for [PrefixSummary], notes from the background are not used, and the rollout waits for new ones.
+//   - A [List] that compacts cannot be wrapped. Wrap its managers.
+//
+// A [Trigger] is wrapped in the same way.
 //
 // # Invariants
 //
@@ -83,7 +88,7 @@
 //     its prompt and its reply.
 //  3. Only a compaction or a context operation replaces messages. Each of them
 //     increases the context version by one.
-//  4. A compaction costs one step of the agent, except with [MaskObservations], [WithoutStep] or a [Scheduler]. It
+//  4. A compaction costs one step of the agent, except with [MaskObservations], [WithoutStep] or other [Abilities]. It
 //     changes the state of the environment or the workspace only if your own manager does.
 //  5. A manager that cannot work with a policy returns an error when the agent is
 //     made, not in the middle of a rollout.
@@ -103,10 +108,10 @@
 //  12. [PromptTokens] does not repeat a fold that freed nothing until another one would make room, or would halve the prompt.
 //  13. The managers of a [List] know nothing of each other. Each acts at most once between two
 //     replies, unless it sets [Result].Again. None of them sees a reply before its last segment,
-//     unless its [Schedule] asks for that.
+//     unless its [Abilities] ask for that.
 //  14. A reply that a manager keeps as it is keeps its sampled ids. One that it edits is rendered anew.
-//  15. Each built-in manager is declared once, in builtin.go: what its literal becomes, and whether it only appends
-//     between two compactions. A type that embeds one does not inherit this declaration.
+//  15. The agent knows a manager only by the methods of [Manager], and a trigger by those of [Trigger]. So a wrapper
+//     that embeds or forwards gives the same rollouts as what it wraps.
 //  16. No built-in manager removes the open request, which is the user's latest messages; see request.go. Only in an
 //     environment without tools can notes replace one that leaves no room. `replace_request` turns the rule off.
 //

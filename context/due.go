@@ -2,7 +2,6 @@ package contexts
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 
 	"focus/internal/turn/branchdata"
@@ -11,15 +10,22 @@ import (
 )
 
 // Turns fires when the model has made a number of replies since the manager's last compaction.
-// It works as the trigger of a [Base], also within [AnyOf].
 type Turns struct {
 	// Every is the number of replies from one compaction to the next. Default (0) 1.
 	Every int `yaml:"every" default:"1"`
 }
 
-// Fires returns false, because the number of turns cannot be read from a prompt. [Base.ShouldCompact]
-// counts them in the rollout.
-func (Turns) Fires(rollout.Tokens, any) bool { return false }
+// Fires counts the replies of the rollout. It returns false for an input that does not come from [Base].
+func (t Turns) Fires(in TriggerInput) bool {
+	if in.rollout == nil {
+		return false
+	}
+	last, _ := lastOwnRewrite(in.rollout)
+	return repliesAfter(in.rollout, last.At) >= max(1, t.Every)
+}
+
+// Abilities is empty, because the trigger only fires.
+func (Turns) Abilities() TriggerAbilities { return TriggerAbilities{} }
 
 // Validate returns an error if Every is negative.
 func (t Turns) Validate() error {
@@ -29,62 +35,13 @@ func (t Turns) Validate() error {
 	return nil
 }
 
-// leaves walks the single triggers within a trigger, also through nested [AnyOf]. A nil trigger has none.
-func leaves(t Trigger) iter.Seq[Trigger] {
-	return func(yield func(Trigger) bool) { yieldLeaves(t, yield) }
-}
-
-func yieldLeaves(t Trigger, yield func(Trigger) bool) bool {
-	t = byValue(t)
-	several, ok := t.(AnyOf)
-	if !ok {
-		return t == nil || yield(t)
-	}
-	for _, each := range several.triggers {
-		if !yieldLeaves(each, yield) {
-			return false
-		}
-	}
-	return true
-}
-
-// checkWrapped refuses a trigger of the user that embeds a trigger whose method Fires does not say when it is due. Only
-// [Base] can evaluate such a trigger, and it would then pass over the wrapper's own method.
-func checkWrapped(trigger Trigger, a Agent) error {
-	for wrapper := range leaves(trigger) {
-		for _, hidden := range hiddenBy(wrapper, 0) {
-			switch hidden := hidden.(type) {
-			case Turns:
-				return fmt.Errorf("the trigger %T wraps Turns, which never fires there: use Turns itself, and give the manager its own ShouldCompact", wrapper)
-			case PromptTokens:
-				if hidden.Max == 0 && atMost(defaultPromptTokens, windowOf(a)/2) < defaultPromptTokens {
-					return fmt.Errorf("the trigger %T wraps PromptTokens, which does not know the context length there: set its Max", wrapper)
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// hiddenBy returns the single triggers that a trigger of the user wraps, at any depth.
-func hiddenBy(wrapper Trigger, depth int) (all []Trigger) {
-	for _, inner := range wrappedBy(wrapper) {
-		t, ok := inner.(Trigger)
-		if !ok || depth == maxWrappers {
-			continue
-		}
-		for leaf := range leaves(t) {
-			all = append(all, leaf)
-			all = append(all, hiddenBy(leaf, depth+1)...)
-		}
-	}
-	return all
-}
-
-// firesOnTokens reports whether a prompt is above a limit, and a compaction can be expected to free room.
+// firesOnTokens reports whether a prompt is above a limit, and a compaction can be expected to free room. rs may be nil.
 func firesOnTokens(rs *rollout.State, tokens, limit int, a Agent) bool {
 	if limit == 0 || tokens <= limit {
 		return false
+	}
+	if rs == nil {
+		return true
 	}
 	last, found := lastOwnRewrite(rs)
 	if !found || !last.FreedNothing() {
@@ -138,34 +95,22 @@ func renderedTokens(p policy.Policy, messages []rollout.Message) (int, error) {
 	return with.Tokens.Len() - without.Tokens.Len(), err
 }
 
-// firesOtherwise reports whether a trigger fires for another reason than the length of the prompt.
-func firesOtherwise(trigger Trigger, rs *rollout.State, prompt rollout.Tokens) bool {
-	for t := range leaves(trigger) {
-		switch t := t.(type) {
-		case PromptTokens:
-		case Turns:
-			last, _ := lastOwnRewrite(rs)
-			if repliesAfter(rs, last.At) >= max(1, t.Every) {
-				return true
-			}
-		default:
-			if t.Fires(prompt, rs.Env) {
-				return true
-			}
-		}
-	}
-	return false
+// firesOtherwise reports whether the trigger fires for another reason than the length of the prompt.
+func (b Base) firesOtherwise(c *Compaction) bool {
+	in := c.triggerInput()
+	in.ignoresLength = true
+	return b.Trigger != nil && b.Trigger.Fires(in)
 }
 
-// MustRelieve reports whether a trigger has fired that only a compaction resets. The manager must not decline then:
-// with its counter of calls used up, the environment would refuse all further calls.
-func (b Base) MustRelieve(c *Compaction) bool {
-	for t := range leaves(b.Trigger) {
-		if _, resets := outermost[Reliever](t, 0); resets && t.Fires(c.Prompt, c.State) {
-			return true
-		}
-	}
-	return false
+func (c *Compaction) triggerInput() TriggerInput {
+	return TriggerInput{Prompt: c.Prompt, State: c.State, rollout: &c.Rollout, agent: c.Agent}
+}
+
+// mustRelieve reports whether a trigger has fired that only a compaction resets.
+func (b Base) mustRelieve(c *Compaction) bool {
+	in := c.triggerInput()
+	in.onlyRelieving = true
+	return abilitiesOfTrigger(b.Trigger).Relieve != nil && b.Trigger.Fires(in)
 }
 
 // repliesAfter counts the whole replies that a rollout has made after a given number of turns.

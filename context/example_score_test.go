@@ -15,7 +15,11 @@ import (
 // Forgetful drops the history if the last reply is at least as likely without it.
 type Forgetful struct{ contexts.Base }
 
-func (Forgetful) CheckPolicy(p policy.Policy) error { return agent.CheckScoring(p, 0) }
+func (m Forgetful) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.CheckPolicy = func(p policy.Policy) error { return agent.CheckScoring(p, 0) }
+	return can
+}
 
 func (Forgetful) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
 	last := []*rollout.Turn{c.Rollout.Last()}

@@ -69,7 +69,7 @@ func (m *Summarize) guidedMemory(c *Compaction, notes string, asUser []rollout.M
 		result.Summary = true
 		memory := append(c.requestBefore(firstKept), reply, result)
 		// The call is repeated only if it is short. Its arguments can hold a whole file, which the fold must drop.
-		if messageTokens(c.Agent)(reply) <= m.MaxNotesTokens(c.Agent) && c.leavesRoom(memory, firstKept, 0) {
+		if messageTokens(c.Agent)(reply) <= m.maxNotesTokens(c.Agent) && c.leavesRoom(memory, firstKept, 0) {
 			return memory
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"focus/rollout"
 )
 
-// hooked is a manager that implements every optional interface. It records the calls.
+// hooked is a manager that has each hook. It records the calls.
 type hooked struct {
 	contexts.Base
 	calls *[]string
@@ -25,23 +25,25 @@ type hooked struct {
 	got *contexts.Compaction
 }
 
+func (m hooked) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.CheckPolicy = m.checkPolicy
+	can.Initialize = m.initialize
+	can.Relieve = m.relieve
+	can.Defaults = contexts.Defaults{MaxTokens: 70, FinalAnswer: true, Action: rollout.ActionToolCalls, BranchPoints: rollout.EveryDecision{}}
+	can.Schemas = []rollout.ToolSchema{{Name: "mine", Parameters: json.RawMessage(`{"type":"object"}`)}}
+	return can
+}
+
 func (m hooked) note(format string, args ...any) {
 	*m.calls = append(*m.calls, fmt.Sprintf(format, args...))
 }
 
-func (m hooked) Defaults() contexts.Defaults {
-	return contexts.Defaults{MaxTokens: 70, FinalAnswer: true, Action: rollout.ActionToolCalls, BranchPoints: rollout.EveryDecision{}}
-}
+func (m hooked) checkPolicy(policy.Policy) error { m.note("check policy"); return nil }
 
-func (m hooked) CheckPolicy(policy.Policy) error { m.note("check policy"); return nil }
-
-func (m hooked) Initialize(ctx context.Context, rs rollout.State, a contexts.Agent) (rollout.State, error) {
+func (m hooked) initialize(ctx context.Context, rs rollout.State, a contexts.Agent) (rollout.State, error) {
 	m.note("initialize")
-	return m.Base.Initialize(ctx, rs, a)
-}
-
-func (m hooked) Schemas() []rollout.ToolSchema {
-	return []rollout.ToolSchema{{Name: "mine", Parameters: json.RawMessage(`{"type":"object"}`)}}
+	return m.Base.Abilities().Initialize(ctx, rs, a)
 }
 
 func (m hooked) Prepare(rs rollout.State, a contexts.Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
@@ -65,11 +67,11 @@ func (m hooked) Compact(_ context.Context, c contexts.Compaction) (contexts.Resu
 	}, nil
 }
 
-func (m hooked) Relieve(state any) (any, error) {
+func (m hooked) relieve(state any) (any, error) {
 	m.note("relieve")
 	ep := state.(env.Episode[looked])
 	ep.State.Pages++
-	return m.Base.Relieve(ep)
+	return m.Base.Abilities().Relieve(ep)
 }
 
 func (m hooked) RecordReply(rs rollout.State, p policy.Prompt, reply rollout.Message, a contexts.Agent) rollout.State {
@@ -125,7 +127,7 @@ func TestEveryHookIsCalled(t *testing.T) {
 type plain struct{ contexts.Base }
 
 func TestDefaultsOfAManager(t *testing.T) {
-	require.False(t, contexts.Manages(plain{}))
+	require.True(t, contexts.Manages(plain{}), "as manages_context in Python, it is true by default")
 	a := playing(t, envConfig{Want: "7", RoundCalls: 1}, plain{}, 1, look("a"), "7")
 	require.Equal(t, rollout.SparseCheckpoints{}, a.BranchPoints())
 	require.Len(t, a.Tools(rollout.State{}), 1, "no tools of the manager's")
@@ -133,10 +135,13 @@ func TestDefaultsOfAManager(t *testing.T) {
 	require.Equal(t, rollout.StopAnswered, s.Reason(), "a final-answer turn")
 	require.Equal(t, 2, s.TurnsTaken())
 	require.Equal(t, scripted.DefaultWindow, s.Last().Sampling.MaxTokens)
-	state, err := contexts.Base{}.Relieve(3)
+	state, err := contexts.Base{}.Abilities().Relieve(3)
 	require.NoError(t, err)
 	require.Equal(t, 3, state)
-	_, err = a.Compact(t.Context(), s, "")
+	same, err := a.Compact(t.Context(), s, "")
+	require.NoError(t, err)
+	require.Equal(t, s.Messages, same.Messages)
+	_, err = playing(t, envConfig{}, contexts.AppendOnly{}, 1, "7").Compact(t.Context(), s, "")
 	require.ErrorContains(t, err, "does not compact")
 }
 

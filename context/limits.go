@@ -57,29 +57,24 @@ func limitsOf(trigger, written int) tokenLimits {
 	return tokenLimits{trigger, trigger * 3 / 4}
 }
 
-// tokenLimits returns the limits of the manager's lowest [PromptTokens] trigger. Its default leaves half of a short
-// context free: a quarter for the turn that passes the trigger, and a quarter for the notes.
+// limits returns the limits of the trigger. Its default leaves half of a short context free: a quarter for the turn
+// that passes the trigger, and a quarter for the notes.
+func (t PromptTokens) limits(a Agent) tokenLimits {
+	return limitsOf(cmp.Or(t.Max, atMost(defaultPromptTokens, windowOf(a)/2)), t.Max)
+}
+
+// tokenLimits returns the limits of the manager's lowest [PromptTokens] trigger.
 func (b Base) tokenLimits(a Agent) (lowest tokenLimits) {
-	for each := range leaves(b.Trigger) {
-		t, ok := each.(PromptTokens)
-		if !ok {
-			continue
-		}
-		trigger := cmp.Or(t.Max, atMost(defaultPromptTokens, windowOf(a)/2))
-		if lowest.trigger == 0 || trigger < lowest.trigger {
-			lowest = limitsOf(trigger, t.Max)
+	for _, t := range abilitiesOfTrigger(b.Trigger).lengths {
+		if own := t.limits(a); lowest.trigger == 0 || own.trigger < lowest.trigger {
+			lowest = own
 		}
 	}
 	return lowest
 }
 
-// TokenLimit returns the length to which a compaction must bring the prompt to have made room; see
-// [rollout.Rewrite].TokenLimit.
-func (b Base) TokenLimit(a Agent) int { return b.tokenLimits(a).target }
-
-// MaxNotesTokens returns the token limit of the notes. The agent puts a fold off if its notes could leave
-// no tokens for a reply.
-func (m *Summarize) MaxNotesTokens(a Agent) int {
+// maxNotesTokens returns the token limit of the notes.
+func (m *Summarize) maxNotesTokens(a Agent) int {
 	share := windowOf(a) / 4
 	if m.cfg.InPlace {
 		// In place, the notes get only half of their share. A call of the workspace or a repair can come before them,
@@ -108,13 +103,8 @@ func (m *PrefixSummary) tokenLimits(a Agent) tokenLimits {
 	return limitsOf(c.Window-c.ReserveTokens, m.cfg.ReserveTokens+c.BackgroundTokens)
 }
 
-// TokenLimit returns the length to which a summary must bring the prompt to have made room; see
-// [rollout.Rewrite].TokenLimit.
-func (m *PrefixSummary) TokenLimit(a Agent) int { return m.tokenLimits(a).target }
-
-// MaxNotesTokens returns the token limit of a summary. The agent puts a fold off if its summary could
-// leave no tokens for a reply.
-func (m *PrefixSummary) MaxNotesTokens(a Agent) int {
+// maxNotesTokens returns the token limit of a summary.
+func (m *PrefixSummary) maxNotesTokens(a Agent) int {
 	c := m.configFor(a)
 	if c.InPlace && c.MaxReplyTokens == 0 {
 		// A summary in place gets only half of the reserve, which must also hold the request, and the turn that has

@@ -1,6 +1,7 @@
 package contexts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,15 +23,19 @@ type Member struct {
 	NoStep bool
 }
 
-// Members returns the managers of a list, or else m alone. The literal of a built-in manager with private
-// options, such as Summarize{}, becomes what its constructor returns by default.
+// OnlyAppends reports whether the manager is known to only append to the conversation between two compactions. That is
+// not known of a user's manager, which may add a reminder or shorten a tool result.
+func (m Member) OnlyAppends() bool {
+	vouches := AbilitiesOf(m.Manager).OnlyAppends
+	return m.Manager == nil || vouches != nil && vouches(m.Manager)
+}
+
+// Members returns the managers of a list, in order, or else m alone.
 func Members(m Manager) []Member {
-	if l, ok := m.(*List); ok {
-		return l.Members()
+	if l, ok := m.(*List); ok && l != nil {
+		return slices.Clone(l.members)
 	}
-	m = asConstructed(m)
-	_, noStep := As[interface{ costsNoStep() }](m)
-	return []Member{{Manager: m, NoStep: noStep}}
+	return []Member{{Manager: m, NoStep: AbilitiesOf(m).NoStep}}
 }
 
 // Combine returns several context managers as one [List]. At most one of them may cut replies into segments.
@@ -62,9 +67,6 @@ func WithoutStep(m Manager) *List {
 	return &List{members}
 }
 
-// Members returns the context managers of the list, in order.
-func (l *List) Members() []Member { return slices.Clone(l.members) }
-
 // inList wraps the agent while a [List] passes Prepare, RecordReply or Apply from manager to manager. It carries the
 // remaining managers, so that [Base] can call the next one.
 type inList struct {
@@ -82,88 +84,101 @@ func nextInList(a Agent) (Manager, Agent) {
 	return l.rest[0].Manager, inList{l.Agent, l.rest[1:]}
 }
 
+// handingOver returns the agent that leads a call through the managers of the list. If the list is wrapped and stands
+// in another one, the rest of that follows.
+func (l *List) handingOver(a Agent) Agent {
+	if outer, ok := a.(inList); ok {
+		return inList{outer.Agent, slices.Concat(l.members, outer.rest)}
+	}
+	return inList{a, l.members}
+}
+
 // Prepare passes the request for the next prompt through the managers of the list, from the first.
 func (l *List) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
-	return Base{}.Prepare(rs, inList{a, l.members}, tools)
+	return Base{}.Prepare(rs, l.handingOver(a), tools)
 }
 
 // RecordReply passes a reply through the managers of the list, from the first, to add it to the conversation.
 func (l *List) RecordReply(rs rollout.State, p policy.Prompt, reply rollout.Message, a Agent) rollout.State {
-	return Base{}.RecordReply(rs, p, reply, inList{a, l.members})
+	return Base{}.RecordReply(rs, p, reply, l.handingOver(a))
 }
 
 // Apply passes an action through the managers of the list, from the first, and then to the environment.
 func (l *List) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a Agent, turn Ending) (Applied, error) {
-	return Base{}.Apply(ctx, rs, action, inList{a, l.members}, turn)
+	return Base{}.Apply(ctx, rs, action, l.handingOver(a), turn)
 }
 
-// implementing returns the managers of a list that implement an interface.
-func implementing[T any](l *List) (all []T) {
-	for _, each := range l.members {
-		if m, ok := As[T](each.Manager); ok {
-			all = append(all, m)
-		}
+// ShouldCompact returns false, because the agent asks each manager of the list itself.
+func (*List) ShouldCompact(rollout.State, policy.Prompt, Agent) bool { return false }
+
+// Compact declines, because the agent calls each manager of the list itself.
+func (*List) Compact(context.Context, Compaction) (Result, error) { return Result{}, ErrDeclined }
+
+// Abilities has the tools, the segments and the checks of all managers of the list. The rules of a compaction stay
+// with each of its Members.
+func (l *List) Abilities() Abilities {
+	if l == nil {
+		return abilitiesOfNil(l)
+	}
+	all := Abilities{
+		Defaults: l.defaults(), CheckPolicy: l.checkPolicy, Initialize: l.initialize, Rehearse: l.rehearse,
+		Members: Members(l), lacksCompact: is[List],
+	}
+	for can := range l.abilities {
+		all.Schemas = append(all.Schemas, can.Schemas...)
+		all.Segmentation = cmp.Or(all.Segmentation, can.Segmentation)
+		all.Compacts = all.Compacts || can.Compacts
 	}
 	return all
 }
 
-// Defaults combines the defaults of the list's managers: the lowest token limit, a final answer if all want one, and
+// abilities yields those of each manager, in order.
+func (l *List) abilities(yield func(Abilities) bool) {
+	for _, each := range l.members {
+		if !yield(AbilitiesOf(each.Manager)) {
+			return
+		}
+	}
+}
+
+// defaults combines the defaults of the list's managers: the lowest token limit, a final answer if all want one, and
 // the branch points of [BranchPointsOf]. A manager that cuts segments affects only the branch points.
-func (l *List) Defaults() Defaults {
-	all := AppendOnly{}.Defaults()
+func (l *List) defaults() Defaults {
+	all := Defaults{FinalAnswer: true, BranchPoints: defaultBranchPoints{}}
 	if points, chosen := BranchPointsOf(l); chosen || points != (rollout.SparseCheckpoints{}) {
 		all.BranchPoints = points
 	}
-	for _, each := range l.members {
-		m, ok := As[Defaulter](each.Manager)
-		if !ok {
+	for can := range l.abilities {
+		if can.Segmentation != nil {
 			continue
 		}
-		d := m.Defaults()
-		if _, cuts := SegmentationOf(each.Manager); cuts {
-			continue
-		}
+		d := can.Defaults
 		all.FinalAnswer = all.FinalAnswer && d.FinalAnswer
 		if d.MaxTokens > 0 {
 			all.MaxTokens = atMost(d.MaxTokens, all.MaxTokens)
 		}
-		if all.Action == "" {
-			all.Action = d.Action
-		}
+		all.Action = cmp.Or(all.Action, d.Action)
 	}
 	return all
 }
 
-// Segmentation returns where the list cuts replies into segments, and false if none of its managers does.
-func (l *List) Segmentation() (Segmentation, bool) {
-	for _, m := range implementing[Segmenter](l) {
-		if cut, ok := m.Segmentation(); ok {
-			return cut, true
+// checkPolicy asks each manager of the list whether it can work with a policy, and joins their errors.
+func (l *List) checkPolicy(p policy.Policy) (err error) {
+	for can := range l.abilities {
+		if can.CheckPolicy != nil {
+			err = errors.Join(err, can.CheckPolicy(p))
 		}
-	}
-	return Segmentation{}, false
-}
-
-// Schemas returns the tools that the managers of the list offer to the model.
-func (l *List) Schemas() (all []rollout.ToolSchema) {
-	for _, m := range implementing[Schemer](l) {
-		all = append(all, m.Schemas()...)
-	}
-	return all
-}
-
-// CheckPolicy asks each manager of the list whether it can work with a policy, and joins their errors.
-func (l *List) CheckPolicy(p policy.Policy) (err error) {
-	for _, m := range implementing[PolicyChecker](l) {
-		err = errors.Join(err, m.CheckPolicy(p))
 	}
 	return err
 }
 
-// Initialize lets each manager prepare the rollout, in order.
-func (l *List) Initialize(ctx context.Context, rs rollout.State, a Agent) (_ rollout.State, err error) {
-	for _, m := range implementing[Initializer](l) {
-		rs, err = m.Initialize(ctx, rs, a)
+// initialize lets each manager prepare the rollout, in order.
+func (l *List) initialize(ctx context.Context, rs rollout.State, a Agent) (_ rollout.State, err error) {
+	for can := range l.abilities {
+		if can.Initialize == nil {
+			continue
+		}
+		rs, err = can.Initialize(ctx, rs, a)
 		if err != nil {
 			return rs, err
 		}
@@ -171,10 +186,12 @@ func (l *List) Initialize(ctx context.Context, rs rollout.State, a Agent) (_ rol
 	return rs, nil
 }
 
-// Rehearse lets each manager of the list check before the run that its compactions can start, and joins their errors.
-func (l *List) Rehearse(ctx context.Context, rs rollout.State, a Agent) (err error) {
-	for _, m := range implementing[Rehearser](l) {
-		err = errors.Join(err, m.Rehearse(ctx, rs, a))
+// rehearse lets each manager of the list check before the run that its compactions can start, and joins their errors.
+func (l *List) rehearse(ctx context.Context, rs rollout.State, a Agent) (err error) {
+	for can := range l.abilities {
+		if can.Rehearse != nil {
+			err = errors.Join(err, can.Rehearse(ctx, rs, a))
+		}
 	}
 	return err
 }

@@ -91,7 +91,7 @@ func TestListsThatCannotWorkAreRefused(t *testing.T) {
 	require.ErrorContains(t, err, "0 and 1 both cut replies")
 	_, err = agent.New(agent.Config{
 		Policy: scripted.NewWindow(nil, 100), Env: environment(t, envConfig{}),
-		Context: combine(t, struct{ *contexts.List }{&contexts.List{}}, contexts.Base{Trigger: contexts.Turns{}}, prefix(t, contexts.PrefixSummaryConfig{ReserveTokens: 100})),
+		Context: combine(t, struct{ *contexts.List }{contexts.WithoutStep(contexts.KeepRecent{})}, contexts.Base{Trigger: contexts.Turns{}}, prefix(t, contexts.PrefixSummaryConfig{ReserveTokens: 100})),
 	})
 	require.ErrorContains(t, err, "embeds a list")
 	require.ErrorContains(t, err, "no Compact method")

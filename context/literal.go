@@ -1,49 +1,18 @@
 package contexts
 
 import (
-	"fmt"
-	"reflect"
+	"sync"
 
 	"focus/env"
-	"focus/policy"
 )
 
-// unusable stands in for a built-in manager that cannot work. No agent accepts it.
-type unusable struct {
-	Base
-	why error
-}
-
-func (m unusable) CheckPolicy(policy.Policy) error { return m.why }
-
-// asWrapped is [asConstructed] for a manager that a wrapper holds in an interface. A literal with tools is unusable
-// there, because the wrapper gives their calls to the literal itself, which has none.
-func asWrapped(m Manager) Manager {
-	made := asConstructed(m)
-	_, hasTools := made.(Schemer)
-	if hasTools && declarationOf(m).construct != nil && made != m {
-		return unusable{why: fmt.Errorf("the wrapped context manager %T is a literal, which has no tools: make it with its constructor", m)}
-	}
-	return made
-}
-
-// asConstructed returns the literal of a built-in manager as its constructor would have made it, with the default
-// options. Any other manager stays as it is.
-func asConstructed(m Manager) Manager {
-	if v := reflect.ValueOf(m); v.Kind() == reflect.Pointer && v.IsNil() && isBuiltIn(v.Type().Elem()) {
-		return unusable{why: fmt.Errorf("the context manager is a nil %T: check the error of its constructor", m)}
-	}
-	if construct := declarationOf(m).construct; construct != nil {
-		return construct(m)
-	}
-	return m
-}
+// This file lets the literal of a built-in manager work as what its constructor returns by default. The errors of the
+// constructors are ignored, because the default options are valid.
 
 func (m *Summarize) constructed() *Summarize {
 	if m.withStore != nil {
 		return m
 	}
-	// The error is ignored, because the default options are valid.
 	made, _ := NewSummarize(SummarizeConfig{Trigger: m.Trigger})
 	return made
 }
@@ -52,29 +21,30 @@ func (m *MaskObservations) constructed() *MaskObservations {
 	if m.cfg.Batch > 0 {
 		return m
 	}
-	// The error is ignored, because the default options are valid.
 	made, _ := NewMaskObservations(MaskConfig{Trigger: m.Trigger})
 	return made
 }
 
-// constructed returns m itself, because its constructor only checks the options.
-func (m *PrefixSummary) constructed() *PrefixSummary { return m } //nolint:unused // byConstructor calls it
-
-func (m *ContextTools) constructed() *ContextTools { //nolint:unused // byConstructor calls it
-	if m.operations != nil {
-		return m
+// offered returns the operations that the model can call.
+func (m *ContextTools) offered() []Operation {
+	if m.operations == nil {
+		return defaultOperations()
 	}
-	// The error is ignored, because the default operations are valid.
-	made, _ := NewContextTools()
-	made.Base = m.Base
-	return made
+	return m.operations
 }
 
-func (m *Workspace) constructed() *Workspace { //nolint:unused // byConstructor calls it
+var defaultOperations = sync.OnceValue(func() []Operation { return []Operation{DropMessages(), SummariseMessages()} })
+
+func (m *Workspace) constructed() *Workspace {
 	if m.tools != nil {
 		return m
 	}
-	// The error is ignored, because the default options are valid.
+	made := *defaultWorkspace()
+	made.Base = m.Base
+	return &made
+}
+
+var defaultWorkspace = sync.OnceValue(func() *Workspace {
 	made, _ := NewWorkspace(env.MemoryConfig{})
 	return made
-}
+})

@@ -55,7 +55,11 @@ type withDefaults struct {
 	defaults contexts.Defaults
 }
 
-func (m withDefaults) Defaults() contexts.Defaults { return m.defaults }
+func (m withDefaults) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.Defaults = m.defaults
+	return can
+}
 
 func TestDefaultsWithoutBranchPointsAreSparse(t *testing.T) {
 	a := playing(t, envConfig{Talk: true}, withDefaults{defaults: contexts.Defaults{MaxTokens: 64}}, 3, "Well.")
@@ -95,8 +99,8 @@ func TestBranchPointsOf(t *testing.T) {
 		"every decision":          {choose(every), every, true},
 		"sparse beside segments":  {list(cut, choose(sparse)), sparse, true},
 		"the first of the others": {list(choose(sparse), choose(own), choose(every)), own, true},
-		"the defaults of a list":  {withDefaults{defaults: list(plain{}).Defaults()}, sparse, false},
-		"the choice of a list":    {withDefaults{defaults: list(choose(sparse)).Defaults()}, sparse, true},
+		"the defaults of a list":  {withDefaults{defaults: list(plain{}).Abilities().Defaults}, sparse, false},
+		"the choice of a list":    {withDefaults{defaults: list(choose(sparse)).Abilities().Defaults}, sparse, true},
 	} {
 		got, chosen := contexts.BranchPointsOf(c.manager)
 		assert.IsType(t, c.want, got, name)
@@ -111,7 +115,7 @@ func TestOnStateGetsTheStateOfTheTools(t *testing.T) {
 	assert.Equal(t, 2, s.Rewrites.At(0).At)
 
 	m.Trigger = contexts.OnState(func(n int) bool { return n > 0 })
-	assert.True(t, m.Trigger.Fires(rollout.Tokens{}, 1), "the state of another environment")
+	assert.True(t, m.Trigger.Fires(contexts.TriggerInput{State: 1}), "the state of another environment")
 	_, err := playing(t, envConfig{}, m, 8, "7").Start(t.Context(), rollout.Task{ID: "t"}, "0")
 	assert.ErrorContains(t, err, "the function takes int")
 }
@@ -135,28 +139,10 @@ type dueByPointer[T any] struct{ contexts.KeepRecent }
 
 func (*dueByPointer[T]) ShouldCompact(rollout.State, policy.Prompt, contexts.Agent) bool { return true }
 
-type saysNoTrigger struct{ neverDue }
-
-func (saysNoTrigger) HasTrigger() bool { return false }
-
-type inheriting[T any] struct{ contexts.KeepRecent }
-
 func TestAnOwnShouldCompactNeedsNoTrigger(t *testing.T) {
-	for _, c := range []struct {
-		manager contexts.Manager
-		want    bool
-	}{
-		{neverDue{}, true},
-		{&neverDue{}, true},
-		{struct{ *neverDue }{&neverDue{}}, true},
-		{&dueByPointer[int]{}, true},
-		{saysNoTrigger{}, false},
-		{contexts.KeepRecent{}, false},
-		{struct{ contexts.KeepRecent }{}, false},
-		{&inheriting[int]{}, false},
-	} {
-		assert.Equal(t, c.want, contexts.Compacts(c.manager), "%T", c.manager)
-		assert.Equal(t, c.want, contexts.Manages(c.manager), "%T", c.manager)
+	for _, m := range []contexts.Manager{neverDue{}, &neverDue{}, struct{ *neverDue }{&neverDue{}}, &dueByPointer[int]{}, unasked{}} {
+		assert.True(t, contexts.Compacts(m), "%T", m)
+		assert.True(t, contexts.Manages(m), "%T", m)
 	}
 }
 
@@ -184,6 +170,6 @@ func TestAnOwnShouldCompactDecidesAloneInAFullContext(t *testing.T) {
 func ExampleOnState() {
 	type game struct{ Level int }
 	trigger := contexts.OnState(func(g game) bool { return g.Level > 2 })
-	fmt.Println(trigger.Fires(rollout.Tokens{}, game{Level: 3}))
+	fmt.Println(trigger.Fires(contexts.TriggerInput{State: game{Level: 3}}))
 	// Output: true
 }

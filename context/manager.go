@@ -3,7 +3,6 @@ package contexts
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"focus/env"
@@ -11,8 +10,8 @@ import (
 	"focus/rollout"
 )
 
-// Manager decides what the policy sees. Embed [Base] for the defaults. The interfaces
-// below are optional: the agent uses each one that a manager implements, or else a manager that it wraps; see [As].
+// Manager decides what the policy sees. Embed [Base] for the defaults, or the manager that you wrap. The agent knows a
+// manager only by these methods, so a wrapper that has them all behaves as what it wraps.
 type Manager interface {
 	// Prepare renders the prompt of the next generation.
 	Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error)
@@ -21,6 +20,9 @@ type Manager interface {
 	// Apply runs an action. By default it calls the environment's Step, or its Finish on
 	// the final-answer turn.
 	Apply(ctx context.Context, rs rollout.State, action rollout.Action, a Agent, turn Ending) (Applied, error)
+	Compactor
+	// Abilities says what else the manager can do. It is called often, and must always say the same.
+	Abilities() Abilities
 }
 
 // Ending is true for the action of the final-answer turn.
@@ -39,10 +41,7 @@ type Applied struct {
 // precedence, except that a reply never has more than MaxTokens.
 //
 // A literal without FinalAnswer removes the final answer. To change only one setting, begin
-// with the usual ones:
-//
-//	d := contexts.AppendOnly{}.Defaults()
-//	d.MaxTokens = 64
+// with the [Abilities] of [Base].
 type Defaults struct {
 	// MaxTokens limits each reply, in tokens; 0 leaves the limit to the agent.
 	MaxTokens int
@@ -54,31 +53,7 @@ type Defaults struct {
 	BranchPoints rollout.BranchPoints
 }
 
-// Defaulter chooses settings for the agent. Without it a rollout gets a final-answer turn
-// and branches at sparse checkpoints.
-type Defaulter interface{ Defaults() Defaults }
-
-// PolicyChecker is called once, when the agent is made.
-type PolicyChecker interface {
-	// CheckPolicy returns an error when the manager cannot render prompts for p.
-	CheckPolicy(p policy.Policy) error
-}
-
-// Initializer prepares the state of a new rollout, before generation.
-type Initializer interface {
-	Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error)
-}
-
-// Rehearser checks before a run that compactions can start.
-type Rehearser interface {
-	// Rehearse gets a rollout that has just started. Its error says what to change.
-	Rehearse(ctx context.Context, rs rollout.State, a Agent) error
-}
-
-// Schemer gives the model tools that change its context.
-type Schemer interface{ Schemas() []rollout.ToolSchema }
-
-// Compactor replaces a part of the conversation when it gets too long.
+// Compactor is the part of a [Manager] that replaces a part of the conversation when it gets too long.
 type Compactor interface {
 	// ShouldCompact is called before each step with the prompt that would be sent.
 	ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool
@@ -87,24 +62,6 @@ type Compactor interface {
 	// change nothing. Any other error is a failure of the infrastructure.
 	Compact(ctx context.Context, c Compaction) (Result, error)
 }
-
-// Scheduler is a [Compactor] that is not called, or not charged, in the usual way.
-type Scheduler interface{ Schedule() Schedule }
-
-// Schedule is the result of a [Scheduler].
-type Schedule struct {
-	// InReply lets the manager also compact between two segments of a reply; see [Compaction].OpenIDs.
-	InReply bool
-	// StepOnlyIfAsked lets a compaction cost a step only if it has asked the policy, and a reply can still follow.
-	StepOnlyIfAsked bool
-	// NoMessages leaves [Compaction].Messages nil, because that copy costs a manager which runs before each turn
-	// quadratic time. It reads [Compaction.Live], and must not edit that.
-	NoMessages bool
-}
-
-// Reliever resets the environment's state after a compaction, so that the trigger does
-// not fire again at once.
-type Reliever interface{ Relieve(state any) (any, error) }
 
 // Compaction is the argument of [Compactor.Compact].
 type Compaction struct {
@@ -176,32 +133,6 @@ const (
 // ErrDeclined is returned by Compact to leave the conversation as it is, because there
 // is nothing to replace or a hook refused. It costs no step, also after [Compaction.Ask], whose turns stay.
 var ErrDeclined = errors.New("compaction declined: the conversation stays as it is")
-
-// OverflowCompactor says whether a full context is compacted although the trigger has not fired.
-// Without it, a manager with a trigger is asked only when a prompt cannot be sent at all, so the rollout would end.
-type OverflowCompactor interface{ CompactsOnOverflow() bool }
-
-// Manages reports whether m can remove or replace messages.
-func Manages(m Manager) bool {
-	if s, ok := As[Schemer](m); ok && len(s.Schemas()) > 0 {
-		return true
-	}
-	return Compacts(m)
-}
-
-// Compacts reports whether m may ask for a compaction.
-func Compacts(m Manager) bool {
-	if l, ok := m.(*List); ok {
-		return slices.ContainsFunc(l.Members(), func(each Member) bool { return Compacts(each.Manager) })
-	}
-	if _, ok := CompactorOf(m); !ok {
-		return false
-	}
-	// A wrapper with its own ShouldCompact decides alone, whatever the trigger of the wrapped manager is.
-	decider, _ := As[shouldCompacter](m)
-	t, ok := decider.(interface{ HasTrigger() bool })
-	return !ok || t.HasTrigger() || decidesItself(decider)
-}
 
 // Result is the compacted context.
 type Result struct {

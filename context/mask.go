@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"focus/internal/config/defaults"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -67,14 +68,26 @@ func NewMaskObservations(c MaskConfig) (*MaskObservations, error) {
 	return &MaskObservations{Trigger: c.Trigger, cfg: c}, nil
 }
 
-func (*MaskObservations) costsNoStep() {}
+// Abilities says that masking costs no step, and is also done if the context is almost full.
+func (m *MaskObservations) Abilities() Abilities {
+	if m == nil {
+		return abilitiesOfNil(m)
+	}
+	m = m.constructed()
+	can := m.foldingAbilities()
+	can.NoStep = true
+	can.Rehearse = m.rehearse
+	can.OnlyAppends = is[MaskObservations]
+	return can
+}
 
-// CompactsOnOverflow reports whether a full context masks observations even if the trigger has not fired. It does so
-// for any manager with a trigger.
-func (m *MaskObservations) CompactsOnOverflow() bool { return m.HasTrigger() }
+// ShouldCompact reports whether the trigger fires. A literal without one has [PromptTokens].
+func (m *MaskObservations) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
+	return m.constructed().Base.ShouldCompact(rs, p, a)
+}
 
-// Rehearse refuses a name in KeepTools that no tool has. If the tasks bring their own tools, any name is accepted.
-func (m *MaskObservations) Rehearse(_ context.Context, rs rollout.State, a Agent) error {
+// rehearse refuses a name in KeepTools that no tool has. If the tasks bring their own tools, any name is accepted.
+func (m *MaskObservations) rehearse(_ context.Context, rs rollout.State, a Agent) error {
 	if can := a.Env().Abilities(); can.RowTools || can.ToolsVary || rs.Tools != nil {
 		return nil
 	}
@@ -101,7 +114,7 @@ func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, err
 		keep--
 		old = m.selectOld(&c, keep)
 	}
-	if !m.isWorthClearing(&c, old) && !m.MustRelieve(&c) {
+	if !m.isWorthClearing(&c, old) && !m.mustRelieve(&c) {
 		return Result{}, ErrDeclined
 	}
 	return Result{Messages: maskedAt(c.Messages, old), State: c.State, Effect: effectMasked}, nil
@@ -182,7 +195,7 @@ func (m *MaskObservations) isWorthClearing(c *Compaction, old []int) bool {
 	if len(old) == 0 {
 		return false
 	}
-	if c.Reason == ReasonManual || firesOtherwise(m.Trigger, &c.Rollout, c.Prompt) {
+	if c.Reason == ReasonManual || m.firesOtherwise(c) {
 		return true
 	}
 	freed := 0

@@ -125,7 +125,7 @@ func TestASparedToolMustExist(t *testing.T) {
 	rehearse := func(c envConfig, tool string) error {
 		m := mask(t, contexts.MaskConfig{KeepTools: &[]string{tool}})
 		a := playing(t, c, m, 5)
-		return m.(contexts.Rehearser).Rehearse(t.Context(), start(t, a), a)
+		return m.Abilities().Rehearse(t.Context(), start(t, a), a)
 	}
 	require.NoError(t, rehearse(envConfig{}, "look"))
 	require.EqualError(t, rehearse(envConfig{}, "lok"), `keep_tools: the model has no tool "lok". Its tools are: look`)

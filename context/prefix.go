@@ -118,16 +118,28 @@ func NewPrefixSummary(c PrefixSummaryConfig) (*PrefixSummary, error) {
 // Config is the options with their defaults filled in. Without Window, they are those of a long context.
 func (m *PrefixSummary) Config() PrefixSummaryConfig { return m.cfg.fitted(m.cfg.Window) }
 
-// HasTrigger returns true, because a full window is the trigger.
-func (m *PrefixSummary) HasTrigger() bool { return true }
+// Abilities has the limits that follow from the window, which is the trigger. With BackgroundTokens, it plans ahead.
+func (m *PrefixSummary) Abilities() Abilities {
+	if m == nil {
+		return abilitiesOfNil(m)
+	}
+	can := m.Base.Abilities()
+	can.CheckPolicy = bothChecks(can.CheckPolicy, m.checkPolicy)
+	can.Initialize = m.initialize
+	can.WhenFull, can.WhenTight = true, true
+	can.TokenLimit = func(a Agent) int { return m.tokenLimits(a).target }
+	can.MaxNotesTokens = m.maxNotesTokens
+	if m.cfg.BackgroundTokens > 0 {
+		can.ShouldPlan, can.Plan = m.shouldPlan, m.plan
+	}
+	can.OnlyAppends = is[PrefixSummary]
+	can.Options = m.Config()
+	return can
+}
 
-// CompactsOnOverflow returns true: the conversation is also compacted when the context
-// is full.
-func (m *PrefixSummary) CompactsOnOverflow() bool { return true }
-
-// CheckPolicy returns an error if the policy's window is unknown, or not larger than
+// checkPolicy returns an error if the policy's window is unknown, or not larger than
 // ReserveTokens.
-func (m *PrefixSummary) CheckPolicy(p policy.Policy) error {
+func (m *PrefixSummary) checkPolicy(p policy.Policy) error {
 	switch window := m.window(p); {
 	case window <= 0:
 		return fmt.Errorf("context prefix_summary: the policy %T does not know its window; set window", p)
@@ -147,12 +159,12 @@ func (m *PrefixSummary) window(p policy.Policy) int {
 	return p.Abilities().Window
 }
 
-// Initialize checks the window of the agent's policy.
-func (m *PrefixSummary) Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
-	if err := m.CheckPolicy(a.Policy()); err != nil {
+// initialize checks the window of the agent's policy.
+func (m *PrefixSummary) initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
+	if err := m.checkPolicy(a.Policy()); err != nil {
 		return rs, err
 	}
-	return m.Base.Initialize(ctx, rs, a)
+	return m.Base.initialize(ctx, rs, a)
 }
 
 // ShouldCompact reports whether the prompt leaves fewer than ReserveTokens free and there
@@ -176,8 +188,9 @@ func promptLength(rs *rollout.State, p policy.Prompt) int {
 // Compact replaces the older part of the conversation by a summary. It returns
 // [ErrDeclined] when there is nothing to summarise or a hook declines.
 func (m *PrefixSummary) Compact(ctx context.Context, c Compaction) (Result, error) {
-	// A second call is a retry by a wrapper, so it asks anew.
-	if c.Planned != nil && c.Asked.takePlan() {
+	// The planned notes were written from the rollout's own messages. If a wrapper has edited them, or calls a second
+	// time to retry, the policy is asked anew.
+	if c.Planned != nil && c.isUnedited() && c.Asked.takePlan() {
 		return c.Planned(ctx)
 	}
 	return m.Resume(ctx, c, PrefixCheckpoint{Phase: PhaseSelect, Reason: c.Reason})

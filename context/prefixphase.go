@@ -131,7 +131,7 @@ func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixC
 		return at, &res, nil
 	}
 	at.Phase = PhaseSummarize
-	at.MaxTokens = m.MaxNotesTokens(c.Agent)
+	at.MaxTokens = m.maxNotesTokens(c.Agent)
 	return at, nil, nil
 }
 
@@ -146,7 +146,7 @@ func (m *PrefixSummary) selectCut(c *Compaction, view summary.View) (int, bool) 
 		return cut, ok
 	}
 	from := c.SeedLen() + cut
-	for unread := c.unreadFrom(); from < unread && !c.leavesRoom(c.requestBefore(from), from, m.MaxNotesTokens(c.Agent)); {
+	for unread := c.unreadFrom(); from < unread && !c.leavesRoom(c.requestBefore(from), from, m.maxNotesTokens(c.Agent)); {
 		from = c.cutFrom(from + 1)
 	}
 	// The request shows only a part of a long result. So unread ones stay if they can.

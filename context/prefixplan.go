@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"focus/internal/turn/branchdata"
+	"focus/internal/turn/content"
 	"focus/policy"
 	"focus/rollout"
 )
 
 // Plan is a compaction that is chosen before it is due, so that the agent can send its request in the background.
-// Branches share the plan of their checkpoint. The agent gets it from [PrefixSummary.Plan], so a manager that embeds
-// PrefixSummary and edits the argument of Compact must do the same in Plan.
+// Branches share the plan of their checkpoint. The agent gets it from [Abilities].Plan, and offers its result to
+// Compact in [Compaction].Planned.
 type Plan struct {
 	// Ask requests the planned summary, and returns the result of the compaction as it was planned. It can run in
 	// another goroutine, more than once, or never. Its argument has the agent and the seeds of the branch that asks,
@@ -20,6 +22,12 @@ type Plan struct {
 	Ask func(context.Context, Compaction) (Result, error)
 	// Fits reports whether the plan still serves the compaction that has become due.
 	Fits func(Compaction) bool
+}
+
+// isUnedited reports whether the messages, the seed and the instructions are those that the agent has given.
+func (c *Compaction) isUnedited() bool {
+	return c.Instructions == "" && slices.EqualFunc(c.Seed, c.Rollout.Seed, content.Same) &&
+		slices.EqualFunc(c.Messages, c.Live().AppendTo(nil), content.Same)
 }
 
 // recordOfPlan returns the record of the turns that are sampled inside [Plan].Ask. It is nil anywhere else.
@@ -45,19 +53,16 @@ func (c PrefixSummaryConfig) checkBackground(window int) error {
 	return nil
 }
 
-// ShouldPlan reports whether the prompt is within BackgroundTokens of the length above which it is compacted.
-func (m *PrefixSummary) ShouldPlan(rs rollout.State, p policy.Prompt, a Agent) bool {
-	if m.cfg.BackgroundTokens == 0 {
-		return false
-	}
+// shouldPlan reports whether the prompt is within BackgroundTokens of the length above which it is compacted.
+func (m *PrefixSummary) shouldPlan(rs rollout.State, p policy.Prompt, a Agent) bool {
 	tokens := promptLength(&rs, p)
 	due := m.tokenLimits(a).trigger
 	return tokens <= due && firesOnTokens(&rs, tokens, due-m.cfg.BackgroundTokens, a)
 }
 
-// Plan chooses the messages that a later summary will replace, and calls the hooks. It samples nothing. It returns
+// plan chooses the messages that a later summary will replace, and calls the hooks. It samples nothing. It returns
 // [ErrDeclined] as Compact does.
-func (m *PrefixSummary) Plan(ctx context.Context, c Compaction) (Plan, error) {
+func (m *PrefixSummary) plan(ctx context.Context, c Compaction) (Plan, error) {
 	at, ofHook, err := m.prepare(ctx, c, PrefixCheckpoint{Phase: PhaseSelect, Reason: c.Reason})
 	if err != nil {
 		return Plan{}, err
@@ -70,7 +75,7 @@ func (m *PrefixSummary) Plan(ctx context.Context, c Compaction) (Plan, error) {
 		// The plan fits if the kept messages still leave room, although a long result can have come since. The summary
 		// is not read here: if its text decided whether it is used, the trained summaries would be a biased sample.
 		kept := now.promptTokens(request, at.FirstKept)
-		notes := m.MaxNotesTokens(now.Agent)
+		notes := m.maxNotesTokens(now.Agent)
 		if now.Rollout.ContextVersion != version && now.Prompt.Len()-kept < min(notes, replaced/2) {
 			// Masking has removed most of what the summary would replace, so the fold might free nothing.
 			return false

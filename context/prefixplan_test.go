@@ -462,7 +462,7 @@ func TestBackgroundTokensAreChecked(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 	m := prefix(t, contexts.PrefixSummaryConfig{BackgroundTokens: 32768})
-	require.ErrorContains(t, m.CheckPolicy(scripted.NewWindow(scripted.Say("x"), 4000)), "background_tokens: 32768")
+	require.ErrorContains(t, m.Abilities().CheckPolicy(scripted.NewWindow(scripted.Say("x"), 4000)), "background_tokens: 32768")
 	require.Equal(t, 750, prefix(t, contexts.PrefixSummaryConfig{BackgroundTokens: 1200, Window: 4000}).Config().KeepRecentTokens)
 }
 
@@ -510,9 +510,8 @@ func TestEachSampledTokenIsInTheRolloutOrReportedAsUnused(t *testing.T) {
 type retrying struct{ contexts.Manager }
 
 func (m retrying) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
-	inner, _ := contexts.CompactorOf(m.Manager)
 	for range 3 {
-		if res, err := inner.Compact(ctx, c); err == nil {
+		if res, err := m.Manager.Compact(ctx, c); err == nil {
 			return contexts.Result{Messages: res.Messages}, nil
 		}
 	}
@@ -537,14 +536,20 @@ func TestAWrapperOfPlannedNotesLosesNoneAndRetriesWithNewSeeds(t *testing.T) {
 	}
 }
 
-// replanning changes what its manager's plan asks, as a wrapper must if it edits the notes that are written early.
+// replanning changes what its manager's plan asks.
 type replanning struct {
 	*contexts.PrefixSummary
 	ask func(context.Context, contexts.Compaction, contexts.Plan) (contexts.Result, error)
 }
 
-func (m replanning) Plan(ctx context.Context, c contexts.Compaction) (contexts.Plan, error) {
-	inner, err := m.PrefixSummary.Plan(ctx, c)
+func (m replanning) Abilities() contexts.Abilities {
+	can := m.PrefixSummary.Abilities()
+	can.Plan = m.plan
+	return can
+}
+
+func (m replanning) plan(ctx context.Context, c contexts.Compaction) (contexts.Plan, error) {
+	inner, err := m.PrefixSummary.Abilities().Plan(ctx, c)
 	ask := func(ctx context.Context, c contexts.Compaction) (contexts.Result, error) { return m.ask(ctx, c, inner) }
 	return contexts.Plan{Ask: ask, Fits: inner.Fits}, err
 }

@@ -45,8 +45,13 @@ func (m KeepRecent) Validate() error {
 	return nil
 }
 
-// CompactsOnOverflow implements [OverflowCompactor].
-func (m KeepRecent) CompactsOnOverflow() bool { return m.HasTrigger() }
+// Abilities says that a manager with a trigger also compacts a context that is almost full.
+func (m KeepRecent) Abilities() Abilities {
+	can := m.foldingAbilities()
+	can.OnlyAppends = is[KeepRecent]
+	can.Options = m
+	return can
+}
 
 // Compact drops the messages between the seed and the last ones.
 func (m KeepRecent) Compact(_ context.Context, c Compaction) (Result, error) {
@@ -55,7 +60,7 @@ func (m KeepRecent) Compact(_ context.Context, c Compaction) (Result, error) {
 	}
 	pinned, from := m.selectKept(&c)
 	messages := slices.Concat(c.Seed, pinned, c.Messages[from:])
-	if len(messages) == len(c.Messages) && !m.MustRelieve(&c) {
+	if len(messages) == len(c.Messages) && !m.mustRelieve(&c) {
 		return Result{}, ErrDeclined
 	}
 	return Result{Messages: messages, State: c.State, Effect: effectDropped, Replaced: rollout.Span{Start: c.SeedLen(), End: from}}, nil

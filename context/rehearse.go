@@ -9,10 +9,9 @@ import (
 	"focus/rollout"
 )
 
-// Rehearse makes the agent of a fold and renders its first prompt with its tools. So a
+// rehearse makes the agent of a fold and renders its first prompt with its tools. So a
 // chat template that cannot show tools is found before the run.
-func (m *Summarize) Rehearse(ctx context.Context, rs rollout.State, a Agent) (err error) {
-	m = m.constructed()
+func (m *Summarize) rehearse(ctx context.Context, rs rollout.State, a Agent) (err error) {
 	ws, err := m.workspace(ctx, Compaction{Rollout: rs, Workspace: rs.Workspace})
 	if err != nil {
 		return err
@@ -24,7 +23,7 @@ func (m *Summarize) Rehearse(ctx context.Context, rs rollout.State, a Agent) (er
 	if _, ok := ws.(env.Store); ok && !m.cfg.Guided {
 		folds.ToolEnv = m.withStore
 	}
-	if _, err := a.Derive(folds, Derivation{Sampling: m.cfg.Sampling, MaxTokens: m.MaxNotesTokens(a)}); err != nil {
+	if _, err := a.Derive(folds, Derivation{Sampling: m.cfg.Sampling, MaxTokens: m.maxNotesTokens(a)}); err != nil {
 		return fmt.Errorf("begin a fold: %w", err)
 	}
 	seed := []rollout.Message{rollout.System(m.cfg.Instruction), rollout.User(m.cfg.TranscriptTemplate)}

@@ -25,7 +25,11 @@ type preferring struct {
 	defaults contexts.Defaults
 }
 
-func (m preferring) Defaults() contexts.Defaults { return m.defaults }
+func (m preferring) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.Defaults = m.defaults
+	return can
+}
 
 func TestTheDefaultsOfAList(t *testing.T) {
 	type d = contexts.Defaults
@@ -39,7 +43,7 @@ func TestTheDefaultsOfAList(t *testing.T) {
 	} {
 		list, err := contexts.Combine(preferring{defaults: c.first}, preferring{defaults: c.second})
 		require.NoError(t, err)
-		got := list.Defaults()
+		got := list.Abilities().Defaults
 		got.BranchPoints = nil // they have their own tests
 		assert.Equal(t, c.want, got, name)
 	}
@@ -173,7 +177,7 @@ func TestAPolicyWithoutATokenizerFoldsAndMasks(t *testing.T) {
 
 	long := turnWithResult(strings.Repeat("x", 1000))
 	c := compactionOf(w.agent(t, agent.Config{}, contexts.AppendOnly{}), contexts.ReasonOverflow, slices.Concat(long, long)...)
-	got, err := mask(t, contexts.MaskConfig{Keep: new(0)}).(contexts.Compactor).Compact(t.Context(), c)
+	got, err := mask(t, contexts.MaskConfig{Keep: new(0)}).Compact(t.Context(), c)
 	require.NoError(t, err)
 	assert.True(t, got.Messages[2].Masked)
 }
@@ -220,7 +224,7 @@ func TestWhatKeepRecentKeepsBesidesItsLastMessage(t *testing.T) {
 		"a result needs its call":  {slices.Concat(old, unread), unread},
 		"a request needs no reply": {[]rollout.Message{rollout.Assistant("a"), rollout.User("b")}, []rollout.Message{rollout.User("b")}},
 	} {
-		got, err := recent(t, 1, nil).(contexts.Compactor).Compact(t.Context(), compactionOf(a, contexts.ReasonManual, c.messages...))
+		got, err := recent(t, 1, nil).Compact(t.Context(), compactionOf(a, contexts.ReasonManual, c.messages...))
 		require.NoError(t, err, name)
 		assert.Equal(t, c.want, got.Messages[1:], name)
 	}
@@ -228,14 +232,14 @@ func TestWhatKeepRecentKeepsBesidesItsLastMessage(t *testing.T) {
 
 func TestKeepRecentDeclinesBeforeTheFirstReply(t *testing.T) {
 	a := (&walk{}).agent(t, agent.Config{}, contexts.AppendOnly{})
-	_, err := recent(t, 1, nil).(contexts.Compactor).Compact(t.Context(), compactionOf(a, contexts.ReasonManual, rollout.User("unread")))
+	_, err := recent(t, 1, nil).Compact(t.Context(), compactionOf(a, contexts.ReasonManual, rollout.User("unread")))
 	assert.ErrorIs(t, err, contexts.ErrDeclined)
 }
 
 func TestMaskingDeclinesIfThePlaceholderIsNoShorter(t *testing.T) {
 	a := (&walk{}).agent(t, agent.Config{}, contexts.AppendOnly{})
 	c := compactionOf(a, contexts.ReasonOverflow, slices.Concat(turnWithResult("ok"), turnWithResult("ok"))...)
-	_, err := mask(t, contexts.MaskConfig{Keep: new(0)}).(contexts.Compactor).Compact(t.Context(), c)
+	_, err := mask(t, contexts.MaskConfig{Keep: new(0)}).Compact(t.Context(), c)
 	assert.ErrorIs(t, err, contexts.ErrDeclined)
 }
 
@@ -243,7 +247,7 @@ func TestATaskWithoutRowToolsHasItsObservationsMasked(t *testing.T) {
 	a, err := agent.New(agent.Config{Policy: scripted.New(nil), Env: withRowTools{environment(t, envConfig{})}})
 	require.NoError(t, err)
 	c := compactionOf(a, contexts.ReasonManual, rollout.Assistant("a"), rollout.User("old"), rollout.Assistant("b"), rollout.User("new"))
-	got, err := mask(t, contexts.MaskConfig{Keep: new(0)}).(contexts.Compactor).Compact(t.Context(), c)
+	got, err := mask(t, contexts.MaskConfig{Keep: new(0)}).Compact(t.Context(), c)
 	require.NoError(t, err)
 	assert.True(t, got.Messages[2].Masked)
 }
@@ -259,8 +263,11 @@ func TestAPrefixSummaryIsMarkedForOtherManagers(t *testing.T) {
 // spentCounter always fires, and only a fold resets it.
 type spentCounter struct{}
 
-func (spentCounter) Fires(rollout.Tokens, any) bool { return true }
-func (spentCounter) Relieve(state any) (any, error) { return state, nil }
+func (spentCounter) Fires(contexts.TriggerInput) bool { return true }
+
+func (spentCounter) Abilities() contexts.TriggerAbilities {
+	return contexts.TriggerAbilities{Relieve: func(state any) (any, error) { return state, nil }}
+}
 
 func TestAFoldThatResetsItsTriggerDoesNotWaitForAnOlderTurn(t *testing.T) {
 	m := summarize(t, contexts.SummarizeConfig{Trigger: spentCounter{}, KeepTurns: 1})

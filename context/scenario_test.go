@@ -71,9 +71,11 @@ type pagesTrigger struct {
 	More int `yaml:"more"`
 }
 
-func (t pagesTrigger) Fires(_ rollout.Tokens, state any) bool {
-	return state.(env.Episode[looked]).State.Pages > t.More
+func (t pagesTrigger) Fires(in contexts.TriggerInput) bool {
+	return in.State.(env.Episode[looked]).State.Pages > t.More
 }
+
+func (pagesTrigger) Abilities() contexts.TriggerAbilities { return contexts.TriggerAbilities{} }
 
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/scenarios/*.txt")
@@ -138,8 +140,7 @@ func checkLog(t *testing.T, s rollout.State, m contexts.Manager) {
 		require.LessOrEqual(t, turn.Penalty, 0.0)
 	}
 	require.GreaterOrEqual(t, s.Compactions, s.Folds())
-	_, compacts := m.(contexts.Compactor)
-	require.True(t, compacts || s.Compactions == 0)
+	require.True(t, contexts.Compacts(m) || s.Compactions == 0)
 	for _, region := range rollout.Regions(s.Turns()) {
 		var all []rollout.TokenID
 		for piece := range region.Pieces() {

@@ -30,15 +30,10 @@ type Segmentation struct {
 	Stop []string
 }
 
-// Segmenter is a manager that can have the agent sample replies in segments. It returns false if it does not.
-type Segmenter interface {
-	Segmentation() (Segmentation, bool)
-}
-
-// SegmentationOf returns where m cuts replies, and false if it does not.
+// SegmentationOf returns where m cuts replies, and false if it does not. m may be nil.
 func SegmentationOf(m Manager) (Segmentation, bool) {
-	if s, ok := As[Segmenter](m); ok {
-		return s.Segmentation()
+	if cut := AbilitiesOf(m).Segmentation; cut != nil {
+		return *cut, true
 	}
 	return Segmentation{}, false
 }
@@ -52,21 +47,26 @@ func (s Segments) EndingAt(texts ...string) Segments {
 	return s
 }
 
-// Segmentation implements [Segmenter].
-func (s Segments) Segmentation() (Segmentation, bool) {
-	cut := Segmentation{Tokens: s.Tokens}
+// Abilities limits each request to Tokens, branches after every chunk and adds no final-answer turn. Its CheckPolicy
+// returns the error of [Segments.Validate], or an error if the policy does not work with token ids.
+func (s Segments) Abilities() Abilities {
+	can := s.keepingAbilities(is[Segments])
+	can.OnlyAppends = is[Segments]
+	can.Options = s
+	can.Defaults = Defaults{MaxTokens: s.Tokens, Action: rollout.ActionTokenChunk, BranchPoints: rollout.EveryDecision{}}
+	can.Segmentation = &Segmentation{Tokens: s.Tokens}
 	if s.stop != nil {
-		cut.Stop = *s.stop
+		can.Segmentation.Stop = *s.stop
 	}
-	return cut, true
+	can.CheckPolicy = bothChecks(can.CheckPolicy, s.checkPolicy)
+	return can
 }
 
-// CheckPolicy returns the error of [Segments.Validate], or an error if the policy does not work with token ids.
-func (s Segments) CheckPolicy(p policy.Policy) error {
+func (s Segments) checkPolicy(p policy.Policy) error {
 	if err := s.Validate(); err != nil {
 		return fmt.Errorf("context segments: %w", err)
 	}
-	return s.continuing().CheckPolicy(p)
+	return checkExact(p)
 }
 
 func (s Segments) continuing() AppendOnly { return AppendOnly{Base: s.Base, Continuation: true} }
@@ -85,15 +85,4 @@ func (s Segments) Validate() error {
 // Prepare continues an unfinished reply, whatever Continuation says.
 func (s Segments) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
 	return s.continuing().Prepare(rs, a, tools)
-}
-
-// Defaults limits each request to Tokens, branches after every chunk and adds no
-// final-answer turn.
-func (s Segments) Defaults() Defaults {
-	return Defaults{
-		MaxTokens:    s.Tokens,
-		FinalAnswer:  false,
-		Action:       rollout.ActionTokenChunk,
-		BranchPoints: rollout.EveryDecision{},
-	}
 }

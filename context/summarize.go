@@ -173,11 +173,29 @@ func NewSummarize(c SummarizeConfig) (*Summarize, error) {
 // Config is the options with the defaults of a long context filled in.
 func (m *Summarize) Config() SummarizeConfig { return m.constructed().cfg }
 
-// PenaltyCap returns the most that the notes of one rollout may be penalised, or nil if there is no limit.
-func (m *Summarize) PenaltyCap() *float64 { return m.constructed().cfg.PenaltyCap }
+// Abilities has the limits of the notes, and says that a context that is almost full is folded too.
+func (m *Summarize) Abilities() Abilities {
+	if m == nil {
+		return abilitiesOfNil(m)
+	}
+	m = m.constructed()
+	can := m.foldingAbilities()
+	can.Rehearse = m.rehearse
+	can.MaxNotesTokens = m.maxNotesTokens
+	can.PenaltyCap = m.cfg.PenaltyCap
+	can.RecordsNewTurns = true // the seeds of the notes come from the length of the log
+	can.OnlyAppends = is[Summarize]
+	can.Options = m.cfg
+	return can
+}
 
-// CompactsOnOverflow implements [OverflowCompactor].
-func (m *Summarize) CompactsOnOverflow() bool { return m.HasTrigger() }
+// ShouldCompact reports whether the trigger fires. A literal without one has [PromptTokens].
+func (m *Summarize) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
+	if m.withStore == nil && m.Trigger == nil {
+		return Base{Trigger: PromptTokens{}}.ShouldCompact(rs, p, a)
+	}
+	return m.Base.ShouldCompact(rs, p, a)
+}
 
 // Compact runs the fold and puts its notes in place of the messages between the seed and the kept
 // turns. The open request stays. It returns an [IncompleteError] when the model wrote no usable notes.
@@ -199,13 +217,13 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	}
 	f := &fold{m: m, firstKept: firstKept,
 		c: &c, env: foldEnv{ToolEnv: foldTools()}, workspace: ws,
-		sampling: m.cfg.Sampling, maxTokens: m.MaxNotesTokens(c.Agent), steps: m.cfg.MaxInteractions,
+		sampling: m.cfg.Sampling, maxTokens: m.maxNotesTokens(c.Agent), steps: m.cfg.MaxInteractions,
 		stretch: stretchOfNotes(m.written.MaxReplyTokens)}
 	notes, err := f.run(ctx)
 	if err != nil {
 		return Result{}, err
 	}
-	state, err := m.Relieve(c.State)
+	state, err := m.relieve(c.State)
 	if err != nil {
 		return Result{}, fmt.Errorf("reset the trigger of task %s: %w", c.Rollout.Task.ID, err)
 	}
@@ -239,12 +257,12 @@ func (m *Summarize) selectKept(c *Compaction) (int, bool) {
 		from := replies[len(replies)-keep]
 		if keep == len(replies) {
 			// The notes would replace no turn.
-			if c.Reason == ReasonThreshold && !m.MustRelieve(c) {
+			if c.Reason == ReasonThreshold && !m.mustRelieve(c) {
 				return 0, false
 			}
 			continue
 		}
-		if c.leavesRoom(c.requestBefore(from), from, m.MaxNotesTokens(c.Agent)) {
+		if c.leavesRoom(c.requestBefore(from), from, m.maxNotesTokens(c.Agent)) {
 			return from, true
 		}
 	}

@@ -136,9 +136,11 @@ func TestPenaltyCapHolds(t *testing.T) {
 // once is a trigger that nothing resets. It fires on every step after the first page.
 type once struct{}
 
-func (once) Fires(_ rollout.Tokens, state any) bool {
-	return state.(env.Episode[looked]).State.Pages > 0
+func (once) Fires(in contexts.TriggerInput) bool {
+	return in.State.(env.Episode[looked]).State.Pages > 0
 }
+
+func (once) Abilities() contexts.TriggerAbilities { return contexts.TriggerAbilities{} }
 
 // Good notes are not refused when nothing resets the trigger.
 func TestNotesAreAcceptedAlthoughTheTriggerFiresAgain(t *testing.T) {

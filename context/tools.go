@@ -58,9 +58,6 @@ type ContextTools struct {
 // NewContextTools returns a manager with the given operations. Without any it offers
 // [DropMessages] and [SummariseMessages].
 func NewContextTools(operations ...Operation) (*ContextTools, error) {
-	if len(operations) == 0 {
-		operations = []Operation{DropMessages(), SummariseMessages()}
-	}
 	seen := map[string]bool{}
 	for i, op := range operations {
 		if op.Schema.Name == "" || op.Run == nil || seen[op.Schema.Name] {
@@ -71,17 +68,21 @@ func NewContextTools(operations ...Operation) (*ContextTools, error) {
 	return &ContextTools{operations: append([]Operation(nil), operations...)}, nil
 }
 
-// Schemas returns the tool of each operation, in order.
-func (m *ContextTools) Schemas() []rollout.ToolSchema {
-	out := make([]rollout.ToolSchema, len(m.operations))
-	for i, op := range m.operations {
-		out[i] = op.Schema
+// Abilities has the tool of each operation, in order.
+func (m *ContextTools) Abilities() Abilities {
+	if m == nil {
+		return abilitiesOfNil(m)
 	}
-	return out
+	can := m.keepingAbilities(is[ContextTools])
+	for _, op := range m.offered() {
+		can.Schemas = append(can.Schemas, op.Schema)
+	}
+	can.Initialize = m.initialize
+	return can
 }
 
-// Initialize returns an error if an operation has the name of one of the task's tools.
-func (m *ContextTools) Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
+// initialize returns an error if an operation has the name of one of the task's tools.
+func (m *ContextTools) initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
 	seen := map[string]bool{}
 	for _, t := range a.Tools(rs) {
 		if _, isOwn := m.find(t.Name); isOwn && seen[t.Name] {
@@ -89,11 +90,11 @@ func (m *ContextTools) Initialize(ctx context.Context, rs rollout.State, a Agent
 		}
 		seen[t.Name] = true
 	}
-	return m.Base.Initialize(ctx, rs, a)
+	return m.Base.initialize(ctx, rs, a)
 }
 
 func (m *ContextTools) find(name string) (Operation, bool) {
-	for _, op := range m.operations {
+	for _, op := range m.offered() {
 		if op.Schema.Name == name {
 			return op, true
 		}

@@ -5,25 +5,68 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"focus/env"
 	"focus/internal/config/defaults"
 	"focus/rollout"
 )
 
-// Trigger decides when to compact. It gets the prompt that would be sent and the
-// environment's state. All rollouts share one trigger, so it must not hold data of any of
-// them.
-//
-// The state of an [env.ToolEnv] is an [env.Episode], which has that of the tools in its
-// field State. [OnState] makes a trigger that gets it from there.
+// Trigger decides when to compact. All rollouts share one trigger, so it must not hold data of any of them. A wrapper
+// that embeds a trigger, or passes both methods on, behaves as that trigger.
 type Trigger interface {
-	Fires(prompt rollout.Tokens, state any) bool
+	// Fires reports whether the prompt or the state needs a compaction.
+	Fires(in TriggerInput) bool
+	// Abilities says what else the trigger does. The zero value is right for one that only fires.
+	Abilities() TriggerAbilities
 }
 
-// StateChecker is a trigger that reads the environment's state. Check is called once,
-// before generation. Its error names what the state lacks.
-type StateChecker interface{ Check(state any) error }
+// TriggerInput is what a [Trigger] decides on. It also carries the rollout for the built-in triggers, so a wrapper
+// passes on the value that it has got, or a changed copy.
+type TriggerInput struct {
+	// Prompt has the ids that would be sent.
+	Prompt rollout.Tokens
+	// State is the state of the environment. That of an [env.ToolEnv] is an [env.Episode], which has the state of the
+	// tools in its field State. [OnState] makes a trigger that gets it from there.
+	State any
+
+	// rollout and agent are nil in a literal.
+	rollout *rollout.State
+	agent   Agent
+	// ignoresLength asks whether a trigger fires for another reason than the length of the prompt.
+	ignoresLength bool
+	// onlyRelieving asks only the triggers that a compaction resets.
+	onlyRelieving bool
+}
+
+// TriggerAbilities says what a [Trigger] does besides firing. A function is nil if the trigger lacks it.
+type TriggerAbilities struct {
+	// Check is called once with the environment's state, before generation. Its error names what the state lacks.
+	Check func(state any) error
+	// Relieve resets the environment's state after a compaction, so that the trigger does not fire again at once.
+	Relieve func(state any) (any, error)
+	// ReadsCounters says that the trigger needs a state with [env.Counters].
+	ReadsCounters bool
+
+	// lengths has each trigger on the length of the prompt that this one is or holds.
+	lengths []PromptTokens
+	// fault says why no agent can use the trigger.
+	fault error
+}
+
+// abilitiesOfTrigger returns the abilities of a trigger, which may be nil.
+func abilitiesOfTrigger(t Trigger) TriggerAbilities {
+	if t == nil {
+		return TriggerAbilities{}
+	}
+	can := t.Abilities()
+	switch t.(type) {
+	case interface{ Check(any) error }, interface{ Relieve(any) (any, error) }:
+		// Such a method is refused, because a wrapper would lose it.
+		can.fault = fmt.Errorf("the trigger %T has a method Check or Relieve, which nothing calls: rename it, and return it from the method Abilities", t)
+	}
+	return can
+}
 
 // OnState returns a trigger that fires while the function returns true. S is the type of the environment's state,
 // or of the state of the tools in an [env.ToolEnv]. An environment with another state is refused before generation.
@@ -33,12 +76,14 @@ func OnState[S any](fires func(S) bool) Trigger { return &onState[S]{fires} }
 
 type onState[S any] struct{ fires func(S) bool }
 
-func (t *onState[S]) Fires(_ rollout.Tokens, state any) bool {
-	s, ok := stateAs[S](state)
+func (t *onState[S]) Fires(in TriggerInput) bool {
+	s, ok := stateAs[S](in.State)
 	return ok && t.fires(s)
 }
 
-func (t *onState[S]) Check(state any) error {
+func (t *onState[S]) Abilities() TriggerAbilities { return TriggerAbilities{Check: t.check} }
+
+func (t *onState[S]) check(state any) error {
 	if _, ok := stateAs[S](state); !ok {
 		return fmt.Errorf("OnState: the function takes %s, but the environment's state is %T", reflect.TypeFor[S](), state)
 	}
@@ -53,19 +98,6 @@ func stateAs[S any](state any) (S, bool) {
 	return s, ok
 }
 
-// byValue returns the trigger behind a pointer, if it is one of those that [Base] evaluates itself.
-func byValue(t Trigger) Trigger {
-	switch t := t.(type) {
-	case *PromptTokens:
-		return *t
-	case *Turns:
-		return *t
-	case *AnyOf:
-		return *t
-	}
-	return t
-}
-
 // PromptTokens fires when a prompt has more than Max tokens.
 type PromptTokens struct {
 	// Max is the longest prompt that is not compacted, in tokens. Default: the lesser of 8,192 and
@@ -76,9 +108,15 @@ type PromptTokens struct {
 // A trigger is asked in every turn, so its tags are read only once.
 var defaultCounter = defaults.Fill(StateCounter{})
 
-// Fires reports whether the prompt is longer than Max.
-func (t PromptTokens) Fires(prompt rollout.Tokens, _ any) bool {
-	return prompt.Len() > cmp.Or(t.Max, defaultPromptTokens)
+// Fires reports whether the prompt is longer than Max. After a fold that has freed nothing, it waits until another
+// one would make room.
+func (t PromptTokens) Fires(in TriggerInput) bool {
+	return !in.ignoresLength && firesOnTokens(in.rollout, in.Prompt.Len(), t.limits(in.agent).trigger, in.agent)
+}
+
+// Abilities tells the manager to which length a compaction must bring the prompt.
+func (t PromptTokens) Abilities() TriggerAbilities {
+	return TriggerAbilities{lengths: []PromptTokens{t}}
 }
 
 // Validate returns an error if Max is negative.
@@ -106,8 +144,8 @@ func (t StateCounter) names() (remaining, maximum string) {
 }
 
 // Fires reports whether the counter has reached 0.
-func (t StateCounter) Fires(_ rollout.Tokens, state any) bool {
-	c, ok := state.(env.Counters)
+func (t StateCounter) Fires(in TriggerInput) bool {
+	c, ok := in.State.(env.Counters)
 	if !ok {
 		return false
 	}
@@ -116,9 +154,14 @@ func (t StateCounter) Fires(_ rollout.Tokens, state any) bool {
 	return ok && left <= 0
 }
 
-// Check names the counters that the state lacks. It also refuses a maximum below 1,
+// Abilities lets the agent check the counters before generation, and reset them after a compaction.
+func (t StateCounter) Abilities() TriggerAbilities {
+	return TriggerAbilities{Check: t.check, Relieve: t.relieve, ReadsCounters: true}
+}
+
+// check names the counters that the state lacks. It also refuses a maximum below 1,
 // because the trigger would then fire for ever.
-func (t StateCounter) Check(state any) error {
+func (t StateCounter) check(state any) error {
 	remaining, maximum := t.names()
 	c, ok := state.(env.Counters)
 	if !ok {
@@ -137,9 +180,9 @@ func (t StateCounter) Check(state any) error {
 	return errors.Join(errs...)
 }
 
-// Relieve sets the counter back to its maximum.
-func (t StateCounter) Relieve(state any) (any, error) {
-	if err := t.Check(state); err != nil {
+// relieve sets the counter back to its maximum.
+func (t StateCounter) relieve(state any) (any, error) {
+	if err := t.check(state); err != nil {
 		return state, err
 	}
 	remaining, maximum := t.names()
@@ -154,39 +197,55 @@ type AnyOf struct{ triggers []Trigger }
 // NewAnyOf returns a trigger that fires when one of the given triggers fires. Without
 // triggers it never fires.
 func NewAnyOf(triggers ...Trigger) AnyOf {
-	return AnyOf{append([]Trigger(nil), triggers...)}
+	return AnyOf{slices.DeleteFunc(slices.Clone(triggers), func(t Trigger) bool { return t == nil })}
 }
 
 // Fires reports whether at least one trigger fires.
-func (t AnyOf) Fires(prompt rollout.Tokens, state any) bool {
+func (t AnyOf) Fires(in TriggerInput) bool {
 	for _, each := range t.triggers {
-		if each.Fires(prompt, state) {
+		isAsked := !in.onlyRelieving || each.Abilities().Relieve != nil
+		if isAsked && each.Fires(in) {
 			return true
 		}
 	}
 	return false
 }
 
-// Check returns the errors of all its triggers.
-func (t AnyOf) Check(state any) error {
+// Abilities has those of all its triggers.
+func (t AnyOf) Abilities() TriggerAbilities {
+	all := TriggerAbilities{Check: t.check}
+	for _, each := range t.triggers {
+		can := abilitiesOfTrigger(each)
+		if can.Relieve != nil {
+			all.Relieve = t.relieve
+		}
+		all.ReadsCounters = all.ReadsCounters || can.ReadsCounters
+		all.lengths = append(all.lengths, can.lengths...)
+		all.fault = errors.Join(all.fault, can.fault)
+	}
+	return all
+}
+
+// check returns the errors of all its triggers.
+func (t AnyOf) check(state any) error {
 	var errs []error
 	for _, each := range t.triggers {
-		if c, ok := outermost[StateChecker](each, 0); ok {
-			errs = append(errs, c.Check(state))
+		if check := each.Abilities().Check; check != nil {
+			errs = append(errs, check(state))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Relieve lets every trigger reset its part of the state.
-func (t AnyOf) Relieve(state any) (any, error) {
+// relieve lets every trigger reset its part of the state.
+func (t AnyOf) relieve(state any) (_ any, err error) {
 	for _, each := range t.triggers {
-		r, ok := outermost[Reliever](each, 0)
-		if !ok {
+		relieve := each.Abilities().Relieve
+		if relieve == nil {
 			continue
 		}
-		var err error
-		if state, err = r.Relieve(state); err != nil {
+		state, err = relieve(state)
+		if err != nil {
 			return state, err
 		}
 	}

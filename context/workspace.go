@@ -20,7 +20,7 @@ func savedTexts(rs *rollout.State) rollout.Workspace {
 // Workspace gives the model the context tools store, recall and stored, for texts that outlast each compaction. It
 // works with any environment. In a [List] with [Summarize], a fold has the same tools and texts.
 type Workspace struct {
-	*ContextTools
+	ContextTools
 	stores env.Workspaces
 	tools  *env.ToolEnv[foldState]
 }
@@ -32,21 +32,36 @@ func NewWorkspace(c env.MemoryConfig) (*Workspace, error) {
 		return nil, err
 	}
 	m := &Workspace{stores: stores, tools: storeTools()}
-	var operations []Operation
 	for _, schema := range m.tools.Abilities().Tools {
-		operations = append(operations, Operation{Schema: schema, Run: m.run})
+		m.operations = append(m.operations, Operation{Schema: schema, Run: m.run})
 	}
-	m.ContextTools, err = NewContextTools(operations...)
-	return m, err
+	return m, nil
 }
 
-// Initialize gives a new rollout an empty store for its saved texts.
-func (m *Workspace) Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
+// Abilities has the three tools, and gives each rollout its store.
+func (m *Workspace) Abilities() Abilities {
+	if m == nil {
+		return abilitiesOfNil(m)
+	}
+	m = m.constructed()
+	can := m.ContextTools.Abilities()
+	can.Initialize = m.initialize
+	can.lacksCompact = is[Workspace]
+	return can
+}
+
+// Apply runs the calls of the three tools, as [ContextTools.Apply] does.
+func (m *Workspace) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a Agent, ending Ending) (Applied, error) {
+	return m.constructed().ContextTools.Apply(ctx, rs, action, a, ending)
+}
+
+// initialize gives a new rollout an empty store for its saved texts.
+func (m *Workspace) initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
 	ws, err := m.stores.Open(ctx, rs.Task)
 	if err != nil {
 		return rs, err
 	}
-	return m.ContextTools.Initialize(ctx, rs.WithContextData(SavedTextsKey, ws), a)
+	return m.ContextTools.initialize(ctx, rs.WithContextData(SavedTextsKey, ws), a)
 }
 
 // run answers a call of store, recall or stored. It works on a copy of the saved texts, because branches share them.

@@ -142,9 +142,8 @@ func (p *Player) check() error {
 }
 
 func cutsReplies(m contexts.Manager) bool {
-	_, cuts := contexts.SegmentationOf(m)
-	own, hasDefaults := contexts.As[contexts.Defaulter](m)
-	return cuts || hasDefaults && own.Defaults().Action == rollout.ActionTokenChunk
+	can := m.Abilities()
+	return can.Segmentation != nil || can.Defaults.Action == rollout.ActionTokenChunk
 }
 
 // Rows gives a tree from [Player.Play] its advantages, and returns what [dataset.Writer.Write] takes. Options that are

@@ -26,7 +26,7 @@ func isFunc(s search.Strategy) bool {
 // hasOneTurn reports whether each rollout is known to end with its first turn, so that rollouts cannot share a turn.
 func (p *Player) hasOneTurn() bool {
 	// Segments and folds give even a single reply places to branch.
-	if _, isWhole := p.agent.Manager().(contexts.AppendOnly); !isWhole {
+	if _, isWhole := p.agent.Manager().Abilities().Options.(contexts.AppendOnly); !isWhole {
 		return false
 	}
 	turns, _ := p.agent.Bounds(rollout.State{}, 0)

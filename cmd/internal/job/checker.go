@@ -62,12 +62,12 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
 	}
 	a, isAgent := from.Player.(wiring.Loop)
-	if m, ok := contexts.As[contexts.Rehearser](from.agent.Context); ok && isAgent {
+	if rehearse := contexts.AbilitiesOf(from.agent.Context).Rehearse; rehearse != nil && isAgent {
 		own, err := a.ForTask(&s.Task)
 		if err != nil {
 			return err
 		}
-		if err := m.Rehearse(ctx, s, own); err != nil {
+		if err := rehearse(ctx, s, own); err != nil {
 			return c.underContext(err)
 		}
 		from.Plan.warnOfLostTexts(from.agent.Context, s.Workspace, own.Tools(s))

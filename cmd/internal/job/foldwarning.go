@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/job/method"
 	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
 	"focus/internal/batch/tally"
@@ -54,7 +53,7 @@ func (ss Sources) FoldAdvice() string {
 
 func (s *Source) lacksGuidedFold() bool {
 	for _, member := range contexts.Members(s.agent.Context) {
-		if m, ok := contexts.As[*contexts.Summarize](method.BaseOf(member.Manager)); ok && m.Config().Guided {
+		if c, ok := contexts.AbilitiesOf(member.Manager).Options.(contexts.SummarizeConfig); ok && c.Guided {
 			return false
 		}
 	}
@@ -79,11 +78,11 @@ func (s *Source) cutNotesAdvice(t *tally.Tally) string {
 	if budget := s.Plan.Config.Agent.MaxRolloutTokens; budget > 0 && 2*t.Limits.SampledAtFold >= budget*t.CutInFold {
 		return fmt.Sprintf("Raise agent.max_rollout_tokens (now %d)", budget)
 	}
-	if _, ok := managerOf[*contexts.Summarize](s); ok {
+	if _, ok := optionsOf[contexts.SummarizeConfig](s); ok {
 		return "Raise context.max_reply_tokens"
 	}
-	if m, ok := managerOf[*contexts.PrefixSummary](s); ok {
-		if c := m.Config(); c.MaxReplyTokens > 0 && c.MaxReplyTokens < c.ReserveTokens*4/5 {
+	if c, ok := optionsOf[contexts.PrefixSummaryConfig](s); ok {
+		if c.MaxReplyTokens > 0 && c.MaxReplyTokens < c.ReserveTokens*4/5 {
 			return "Raise max_reply_tokens of prefix_summary"
 		}
 		return "Raise context.reserve_tokens"
@@ -96,24 +95,24 @@ func (s *Source) cutNotesAdvice(t *tally.Tally) string {
 
 // keepLessAdvice names the setting that decides how much of the conversation stays after a fold.
 func (s *Source) keepLessAdvice() string {
-	if m, ok := managerOf[*contexts.Summarize](s); ok && m.Config().KeepTurns > 0 {
+	if c, ok := optionsOf[contexts.SummarizeConfig](s); ok && c.KeepTurns > 0 {
 		return "lower context.keep_turns"
 	}
-	if _, ok := managerOf[*contexts.PrefixSummary](s); ok {
+	if _, ok := optionsOf[contexts.PrefixSummaryConfig](s); ok {
 		return "lower context.keep_recent_tokens"
 	}
-	if m, ok := managerOf[*contexts.KeepRecent](s); ok && m.Keep > 1 {
+	if m, ok := optionsOf[contexts.KeepRecent](s); ok && m.Keep > 1 {
 		return "lower context.keep"
 	}
 	return "shorten the results of tools with env.limits.result_bytes"
 }
 
-// managerOf returns the first context manager of a source that has the type M.
-func managerOf[M any](s *Source) (manager M, ok bool) {
+// optionsOf returns the options of the first context manager of a source that has some of the type O.
+func optionsOf[O any](s *Source) (options O, ok bool) {
 	for _, member := range contexts.Members(s.agent.Context) {
-		if m, ok := contexts.As[M](method.BaseOf(member.Manager)); ok {
-			return m, true
+		if own, ok := contexts.AbilitiesOf(member.Manager).Options.(O); ok {
+			return own, true
 		}
 	}
-	return manager, false
+	return options, false
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 
 	"focus/cmd/internal/job/method"
@@ -75,9 +74,6 @@ func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
 	}
 	if len(managers) == 1 {
 		m := managers[0]
-		if _, isList := m.(*contexts.List); !isList {
-			m = contexts.Members(m)[0].Manager // this completes a built-in manager that was written as a struct literal
-		}
 		method.WarnOfOpenReplies(m)
 		p.warnOfUncalled(m)
 		return m, nil
@@ -109,15 +105,13 @@ func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollou
 	return wiring.BranchPoints(s, manager), nil
 }
 
-// warnOfUncalled warns of each context manager in Go whose method Compact the agent would never call.
+// warnOfUncalled warns of a literal of [contexts.KeepRecent] without a trigger.
 func (p *Plan) warnOfUncalled(manager contexts.Manager) {
 	for _, member := range contexts.Members(manager) {
-		m := member.Manager
-		if advice := uncalledAdvice(m); advice != "" {
-			p.Warnings.WarnAbout(notice.MethodIgnored, fmt.Sprintf("%T", m), fmt.Sprintf("the context manager %T never compacts. %s", m, advice))
-		}
-		if cut, ok := m.(contexts.Segments); ok && cut == (contexts.Segments{}) {
-			p.Warnings.WarnAbout(notice.MethodIgnored, "Segments", "contexts.Segments has no Tokens, so it cuts a reply only at the agent's MaxTokens. Set Tokens")
+		can := contexts.AbilitiesOf(member.Manager)
+		// A wrapper may have its own ShouldCompact, so it needs no trigger.
+		if recent, ok := can.Options.(contexts.KeepRecent); ok && recent.Trigger == nil && member.OnlyAppends() {
+			p.Warnings.WarnAbout(notice.MethodIgnored, "KeepRecent", "the context manager contexts.KeepRecent never compacts. Set its Trigger, as contexts.NewKeepRecent does")
 		}
 	}
 }
@@ -130,50 +124,10 @@ func (p *Plan) warnOfLostTexts(manager contexts.Manager, ws rollout.Workspace, t
 		return
 	}
 	for _, member := range contexts.Members(manager) {
-		m, ok := contexts.As[*contexts.Summarize](method.BaseOf(member.Manager))
-		if ok && !m.Config().InPlace && m.Config().FoldWorkspace == nil {
+		c, ok := contexts.AbilitiesOf(member.Manager).Options.(contexts.SummarizeConfig)
+		if ok && !c.InPlace && c.FoldWorkspace == nil {
 			p.Warnings.WarnAbout(notice.MethodIgnored, foldnotes.RecallTool, "a fold of summarize stores texts in the environment's workspace, but the task has no tool `recall`. "+
 				"Unless another tool reads them, add the context manager `workspace`")
 		}
 	}
-}
-
-// uncalledAdvice says what to change so that the agent calls the method Compact of a context manager. The result is
-// empty if the agent can call that method, or if the manager has none.
-func uncalledAdvice(m contexts.Manager) string {
-	if _, ok := contexts.CompactorOf(m); !ok {
-		if m != nil && reflect.PointerTo(reflect.TypeOf(m)).Implements(reflect.TypeFor[contexts.Compactor]()) {
-			return "Its methods have a pointer receiver, so pass a pointer"
-		}
-		if field := fieldThatCompacts(m); field != "" {
-			return fmt.Sprintf("Its field %s does, so embed that, or return it from a method Unwrap() contexts.Manager", field)
-		}
-		return ""
-	}
-	overflow, ok := contexts.As[contexts.OverflowCompactor](m)
-	if contexts.Compacts(m) || ok && overflow.CompactsOnOverflow() || method.IsManager(m) {
-		return ""
-	}
-	return "Set its Trigger, as contexts.NewKeepRecent does, or give it a method ShouldCompact"
-}
-
-// fieldThatCompacts returns the name of a field in which a context manager holds one that has the method Compact, or "".
-func fieldThatCompacts(m contexts.Manager) string {
-	v := reflect.Indirect(reflect.ValueOf(m))
-	if v.Kind() != reflect.Struct {
-		return ""
-	}
-	for field, value := range v.Fields() {
-		if value.Kind() == reflect.Interface {
-			value = value.Elem()
-		}
-		if !value.IsValid() {
-			continue
-		}
-		isList := value.Type() == reflect.TypeFor[*contexts.List]()
-		if !field.Anonymous && (isList || value.Type().Implements(reflect.TypeFor[contexts.Compactor]())) {
-			return field.Name
-		}
-	}
-	return ""
 }

@@ -25,7 +25,7 @@ func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMe
 		return nil, err
 	}
 	s := l.Sources[0]
-	if _, ok := s.agent.Context.(contexts.Segments); ok {
+	if _, ok := contexts.AbilitiesOf(s.agent.Context).Options.(contexts.Segments); ok {
 		return nil, nil
 	}
 	if probe := s.Env.Abilities().Probe; probe != nil {

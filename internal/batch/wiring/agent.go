@@ -102,8 +102,7 @@ func FallBackToText(a agent.Config) (notice string) {
 
 // readsCalls reports whether the agent loop finds tool calls in the replies of its policy.
 func readsCalls(c agent.Config) bool {
-	_, joinsSegments := contexts.SegmentationOf(c.Context)
-	if m, ok := contexts.As[contexts.Defaulter](c.Context); ok && !joinsSegments && m.Defaults().Action == rollout.ActionTokenChunk {
+	if can := contexts.AbilitiesOf(c.Context); can.Segmentation == nil && can.Defaults.Action == rollout.ActionTokenChunk {
 		return false
 	}
 	p, _, err := parser.Choose(c.Parser, c.Policy.Abilities().Template, true)

@@ -26,9 +26,7 @@ func CheckFit(s search.Strategy, environment env.Env, m contexts.Manager, values
 		errs = append(errs, fmt.Errorf("%s branches in the middle of a rollout, but the environment %T can only start at the beginning. Use search: {kind: group}, or let its Abilities offer state values, forks or replay", s.Name, environment))
 	}
 	if s.Segments() {
-		_, cuts := contexts.SegmentationOf(m)
-		d, ok := contexts.As[contexts.Defaulter](m)
-		if !cuts && (!ok || d.Defaults().Action != rollout.ActionTokenChunk) {
+		if can := contexts.AbilitiesOf(m); can.Segmentation == nil && can.Defaults.Action != rollout.ActionTokenChunk {
 			errs = append(errs, fmt.Errorf("%s branches within a reply: use context: {kind: segments, tokens: N}", s.Name))
 		}
 	}

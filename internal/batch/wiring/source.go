@@ -25,14 +25,11 @@ func DescribeSource(s *batch.Source, can env.Abilities) {
 // without these changes.
 func TraceOf(m contexts.Manager) (trace batch.ManagerTrace) {
 	for _, each := range contexts.Members(m) {
-		own, ok := each.Manager.(interface{ OnlyRewrites() bool })
-		if !each.OnlyAppends() && (!ok || !own.OnlyRewrites()) {
+		if !each.OnlyAppends() {
 			trace.Edits = true
 		}
 	}
-	if s, ok := contexts.As[contexts.Schemer](m); ok {
-		trace.Tools = len(s.Schemas())
-	}
+	trace.Tools = len(contexts.AbilitiesOf(m).Schemas)
 	return trace
 }
 

@@ -76,7 +76,7 @@ func ForksOnlyAtRoot(s search.Strategy, m contexts.Manager, hasOneReply bool) bo
 		return true
 	}
 	// Segments and folds give even a single reply places to branch.
-	_, isWhole := m.(contexts.AppendOnly)
+	_, isWhole := contexts.AbilitiesOf(m).Options.(contexts.AppendOnly)
 	return (isWhole || m == nil) && hasOneReply
 }
 

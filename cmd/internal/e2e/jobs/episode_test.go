@@ -126,7 +126,13 @@ func (p screenplay) check(t *testing.T, s reward.Sample) {
 // censor is a manager of a user. It adds messages, and changes replies before the conversation gets them.
 type censor struct{ contexts.Base }
 
-func (censor) Initialize(_ context.Context, s rollout.State, _ contexts.Agent) (rollout.State, error) {
+func (m censor) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.Initialize = m.initialize
+	return can
+}
+
+func (censor) initialize(_ context.Context, s rollout.State, _ contexts.Agent) (rollout.State, error) {
 	return s.WithMessages(rollout.User("Be brief.")), nil
 }
 

@@ -28,7 +28,9 @@ type always struct {
 	Loud bool `yaml:"loud"`
 }
 
-func (always) Fires(rollout.Tokens, any) bool { return true }
+func (always) Fires(contexts.TriggerInput) bool { return true }
+
+func (always) Abilities() contexts.TriggerAbilities { return contexts.TriggerAbilities{} }
 
 func TestContextsByYAML(t *testing.T) {
 	r := Builtin()
@@ -120,7 +122,7 @@ func TestContextToolsByYAML(t *testing.T) {
 		m, err := manager(t, Builtin(), text)
 		require.NoError(t, err)
 		var got []string
-		for _, s := range m.(*contexts.ContextTools).Schemas() {
+		for _, s := range m.Abilities().Schemas {
 			got = append(got, s.Name)
 		}
 		require.Equal(t, want, got)

@@ -89,8 +89,10 @@ func (d *definition) trigger() contexts.Trigger {
 
 // manager is a context manager in Python.
 type manager struct {
-	*contexts.ContextTools
+	contexts.Base
 	*function
+	// tools runs the calls of the manager's tools. It is nil if there are none.
+	tools   *contexts.ContextTools
 	defined definition
 	models  map[string]*otherModel
 	// build is [ManagerConfig].Build. base is nil unless the user's class derives from Summarize. The manager is then
@@ -105,7 +107,7 @@ type manager struct {
 
 // NewManager loads a context manager from a Python file. A trigger in the job replaces the trigger in the file.
 func (j *Job) NewManager(ctx context.Context, c ManagerConfig, trigger contexts.Trigger) (_ contexts.Manager, err error) {
-	m := &manager{ContextTools: &contexts.ContextTools{}, build: c.Build}
+	m := &manager{build: c.Build}
 	m.function, err = j.load(ctx, "context", c.Config, &m.defined)
 	if err != nil {
 		return nil, err
@@ -153,23 +155,49 @@ func (m *manager) offerTools() (err error) {
 		return nil
 	}
 	m.say("the model gets the tools " + strings.Join(names, ", "))
-	m.ContextTools, err = contexts.NewContextTools(operations...)
+	m.tools, err = contexts.NewContextTools(operations...)
 	return err
 }
 
-// OnlyRewrites reports whether the manager has no tools, and so changes prompts only by rewriting the conversation.
-func (m *manager) OnlyRewrites() bool { return len(m.defined.Tools) == 0 }
-
-func (m *manager) HasTrigger() bool { return m.defined.Compacts }
-
-func (m *manager) CompactsOnOverflow() bool { return m.defined.Compacts }
-
-func (m *manager) Schedule() contexts.Schedule {
-	return contexts.Schedule{InReply: m.defined.InReply, StepOnlyIfAsked: m.base == nil, NoMessages: true}
+// Abilities says what the user's file defines. A subclass of Summarize has the limits and the options of that.
+func (m *manager) Abilities() contexts.Abilities {
+	ofTrigger := m.Base.Abilities()
+	can := contexts.Abilities{
+		Defaults:    contexts.Defaults{MaxTokens: m.defined.MaxTokens, FinalAnswer: m.defined.FinalAnswer, BranchPoints: m.branchPoints()},
+		Schemas:     m.defined.Tools,
+		CheckPolicy: func(p policy.Policy) error { return errors.Join(ofTrigger.CheckPolicy(p), m.checkPolicy(p)) },
+		Initialize:  m.checkStart, Rehearse: m.rehearseAll,
+		Compacts: m.defined.Compacts, WhenFull: m.defined.Compacts, WhenTight: m.defined.Compacts,
+		InReply: m.defined.InReply, StepOnlyIfAsked: m.base == nil, NoMessages: true,
+		Relieve: ofTrigger.Relieve, MustRelieve: ofTrigger.MustRelieve, ReadsCounters: ofTrigger.ReadsCounters, TokenLimit: ofTrigger.TokenLimit,
+		// Without tools, Python changes prompts only by rewriting the conversation.
+		OnlyAppends: func(outermost contexts.Manager) bool { return outermost == m && m.tools == nil },
+	}
+	if m.base != nil {
+		base := m.base.Abilities()
+		can.MaxNotesTokens = base.MaxNotesTokens
+		can.PenaltyCap = base.PenaltyCap
+		can.Options = base.Options
+	}
+	return can
 }
 
-func (m *manager) Defaults() contexts.Defaults {
-	return contexts.Defaults{MaxTokens: m.defined.MaxTokens, FinalAnswer: m.defined.FinalAnswer, BranchPoints: m.branchPoints()}
+// checkStart lets the manager's tools and its trigger check a new rollout.
+func (m *manager) checkStart(ctx context.Context, rs rollout.State, a contexts.Agent) (rollout.State, error) {
+	if m.tools != nil {
+		if _, err := m.tools.Abilities().Initialize(ctx, rs, a); err != nil {
+			return rs, err
+		}
+	}
+	return m.Base.Abilities().Initialize(ctx, rs, a)
+}
+
+// Apply runs the calls of the manager's tools, and hands any other action on.
+func (m *manager) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a contexts.Agent, ending contexts.Ending) (contexts.Applied, error) {
+	if m.tools == nil {
+		return m.Base.Apply(ctx, rs, action, a, ending)
+	}
+	return m.tools.Apply(ctx, rs, action, a, ending)
 }
 
 // ShouldCompact reports whether Python must be called before this turn. A trigger that the user has written is
@@ -238,7 +266,7 @@ func (v *managerCall) compact(ctx context.Context) (contexts.Result, error) {
 		// Only a rewrite resets a counter of the environment that has run out, and without that the environment would
 		// refuse all further calls. In that case the unchanged conversation counts as a rewrite. But if a built-in
 		// manager has declined, it wants no reset, as after `max_folds`.
-		res.Unchanged = c.OpenIDs != nil || v.builtIn.declined || !v.MustRelieve(c)
+		res.Unchanged = c.OpenIDs != nil || v.builtIn.declined || !v.Base.Abilities().MustRelieve(c)
 		if !res.Unchanged {
 			res.Messages = v.live()
 		}

@@ -239,7 +239,7 @@ class Tools:
         return c.state["kept"]
     def helper(self):
         pass`)
-	schemas := m.(contexts.Schemer).Schemas()
+	schemas := m.Abilities().Schemas
 	require.Len(t, schemas, 1)
 	assert.JSONEq(t, `{"type": "object", "required": ["pages"], "properties": {"weight": {"type": "number"},
 		"pages": {"type": "array", "items": {"type": "string"}, "description": "Those to keep in mind."}}}`, string(schemas[0].Parameters))
@@ -322,7 +322,7 @@ def compact(c):
     return c.messages + [{"role": "user", "content": [picture, text, {"type": "image_url", "image_url": {"url": "`+string(url)+`"}}]}]`)
 	seed := []rollout.Message{rollout.User("look").WithPicture(shown)}
 	c := contexts.Compaction{Messages: seed, Seed: seed, Rollout: rollout.NewState(pagesTask, seed, nil, nil), Agent: reading{}.newAgent(t)}
-	res, err := m.(contexts.Compactor).Compact(t.Context(), c)
+	res, err := m.Compact(t.Context(), c)
 	require.NoError(t, err)
 	assert.Equal(t, seed[0], res.Messages[0])
 	assert.Equal(t, shown.SHA256+"look"+drawn.SHA256, content.Text(res.Messages[1], func(p rollout.Picture) string { return p.SHA256 }))

@@ -69,30 +69,6 @@ func (m *manager) withBase() (contexts.Manager, error) {
 	return m, nil
 }
 
-// BaseOf returns the Summarize from which a manager in Python derives, or else m itself.
-func BaseOf(m contexts.Manager) contexts.Manager {
-	if own, ok := m.(*manager); ok && own.base != nil {
-		return own.base
-	}
-	return m
-}
-
-// PenaltyCap returns the key penalty_cap of a subclass of Summarize, and nil for other managers.
-func (m *manager) PenaltyCap() *float64 {
-	if base, ok := BaseOf(m).(*contexts.Summarize); ok {
-		return base.PenaltyCap()
-	}
-	return nil
-}
-
-// MaxNotesTokens returns the limit of the notes of a subclass of Summarize. For other managers it is unknown, and 0.
-func (m *manager) MaxNotesTokens(a contexts.Agent) int {
-	if m.base == nil {
-		return 0
-	}
-	return m.base.MaxNotesTokens(a)
-}
-
 // callBuiltIn lets a built-in manager fold the conversation, for the call at a line of the user's code. Its turns join
 // those of the questions, whatever the user's code does with the result.
 func (v *managerCall) callBuiltIn(ctx context.Context, qs *questions, call *builtInCall, line string) (builtInAnswer, error) {
@@ -178,7 +154,7 @@ func (v *managerCall) foldBy(ctx context.Context, m *contexts.Summarize, c *cont
 	case v.input.Rehearsal:
 		made := contexts.Result{Messages: append(slices.Clip(c.Seed), rollout.Message{Role: rollout.RoleUser, Content: madeUp, Summary: true})}
 		made.Turns = []*rollout.Turn{{Reply: new(rollout.Assistant(madeUp))}}
-		return made, m.Rehearse(ctx, c.Rollout, c.Agent)
+		return made, m.Abilities().Rehearse(ctx, c.Rollout, c.Agent)
 	}
 	return m.Compact(ctx, *c)
 }

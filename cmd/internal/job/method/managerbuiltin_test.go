@@ -129,10 +129,10 @@ func TestASubclassKeepsTheRulesOfItsBaseAndItsJob(t *testing.T) {
 
 	members := contexts.Members(extend(contexts.AppendOnly{}, nil, "class A(AppendOnly):\n    max_tokens = 90"))
 	require.Len(t, members, 2)
-	assert.Equal(t, contexts.AppendOnly{}, BaseOf(members[0].Manager))
+	assert.Equal(t, contexts.AppendOnly{}, members[0].Manager)
 	own := members[1].Manager.(*manager)
-	assert.Same(t, own, BaseOf(own))
-	assert.Zero(t, own.MaxNotesTokens(nil))
+	assert.Nil(t, own.Abilities().Options)
+	assert.Nil(t, own.Abilities().MaxNotesTokens)
 }
 
 func foldsOf(s rollout.State) []*rollout.Turn {
@@ -196,7 +196,7 @@ class A(Summarize):
             except IncompleteCompactionError: pass
         return c.seed
 context = A(trigger=Turns(3), structured_summary=True, penalty_cap=0.25)`)
-	assert.IsType(t, &contexts.Summarize{}, BaseOf(m))
+	assert.IsType(t, contexts.SummarizeConfig{}, m.Abilities().Options)
 	turns := foldsOf(reading{}.play(t, m))
 	require.Len(t, turns, 6)
 	var sum float64
@@ -281,7 +281,7 @@ class A(ContextManager):
 	assert.Equal(t, recordOf(r.play(t)), recordOf(r.play(t, m)))
 	assert.Equal(t, "4000 True", b.noted(t))
 	for window, want := range map[int]string{999: "too short", 9000: "raise an error to refuse"} {
-		err := m.(contexts.PolicyChecker).CheckPolicy(scripted.NewWindow(scripted.Say("x"), window))
+		err := m.Abilities().CheckPolicy(scripted.NewWindow(scripted.Say("x"), window))
 		assert.ErrorContains(t, err, want)
 	}
 }

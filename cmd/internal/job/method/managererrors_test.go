@@ -16,7 +16,7 @@ func rehearseManager(t *testing.T, m contexts.Manager) error {
 	a := reading{}.newAgent(t, m)
 	s, err := a.Start(t.Context(), pagesTask, "rehearsal")
 	require.NoError(t, err)
-	return m.(contexts.Rehearser).Rehearse(t.Context(), s, a)
+	return m.Abilities().Rehearse(t.Context(), s, a)
 }
 
 // failsInLine5 checks that a statement refuses the job in the rehearsal, and gives no reward in a run.

@@ -31,12 +31,6 @@ func BuiltInOf(m contexts.Manager) string {
 	return ""
 }
 
-// IsManager reports whether m is a manager in Python.
-func IsManager(m contexts.Manager) bool {
-	_, ok := m.(*manager)
-	return ok
-}
-
 // branchPoints returns the manager's choice of where a search may branch, or nil if it has made none.
 func (m *manager) branchPoints() rollout.BranchPoints {
 	byName := map[string]rollout.BranchPoints{"every_decision": rollout.EveryDecision{}, "sparse": rollout.SparseCheckpoints{}}
@@ -68,8 +62,8 @@ type policyTraits struct {
 	CanScore      bool   `json:"can_score"`
 }
 
-// CheckPolicy calls the manager's `check_policy`. A job makes many agents, but asks only once about each policy.
-func (m *manager) CheckPolicy(p policy.Policy) error {
+// checkPolicy calls the manager's `check_policy`. A job makes many agents, but asks only once about each policy.
+func (m *manager) checkPolicy(p policy.Policy) error {
 	if !m.defined.Hooks.ChecksPolicy {
 		return nil
 	}
@@ -83,7 +77,7 @@ func (m *manager) CheckPolicy(p policy.Policy) error {
 	}
 	d := &dialogue{function: m.function, input: managerInput{News: &conversationUpdate{Messages: forPython(nil)}, Policy: &traits}}
 	defer d.close()
-	// The interface has no context. The time limit of the call ends it.
+	// The check has no context. The time limit of the call ends it.
 	if _, err := d.next(context.Background()); err != nil {
 		return fmt.Errorf("`check_policy` of the context manager %s: %w", m.path, err)
 	}
@@ -92,7 +86,7 @@ func (m *manager) CheckPolicy(p policy.Policy) error {
 }
 
 // mustInitialize reports whether the manager's `initialize` is still to be called in this rollout. It is called before
-// the first turn, and not through [contexts.Initializer], whose errors are never retried: a worker can die, and a
+// the first turn, and not through [contexts.Abilities].Initialize, whose errors are never retried: a worker can die, and a
 // service can be down.
 func (m *manager) mustInitialize(rs *rollout.State) bool {
 	return m.defined.Hooks.Initializes && branchdata.Get[memories](rs)[m] == nil

@@ -33,9 +33,9 @@ var errRehearsed = errors.New("the rehearsal has gone far enough")
 
 type dryRunError = wiring.DryRunError
 
-// Rehearse checks a context manager at the start. It probes the models under the key `models`, and calls `compact` on
+// rehearseAll checks a context manager at the start. It probes the models under the key `models`, and calls `compact` on
 // the first task with made-up turns. It asks no model for notes.
-func (m *manager) Rehearse(ctx context.Context, rs rollout.State, a contexts.Agent) error {
+func (m *manager) rehearseAll(ctx context.Context, rs rollout.State, a contexts.Agent) error {
 	for _, name := range slices.Sorted(maps.Keys(m.models)) {
 		if m.job.Reuses {
 			break

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
 	"focus/env/reply"
@@ -47,7 +46,7 @@ func TestARehearsalWarnsOnlyOfTurnsThatARolloutCanHave(t *testing.T) {
 			require.NoError(t, err)
 			s, err := a.Start(t.Context(), rollout.Task{ID: "task", Messages: []rollout.Message{rollout.User("TASK")}}, "rehearsal")
 			require.NoError(t, err)
-			err = m.(contexts.Rehearser).Rehearse(t.Context(), s, a)
+			err = m.Abilities().Rehearse(t.Context(), s, a)
 			assert.Equal(t, c.refuses, err != nil, "%v", err)
 			assert.Equal(t, c.warns, strings.Contains(b.notices.String(), "failed on made-up turns"), b.notices.String())
 		})

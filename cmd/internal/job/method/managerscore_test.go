@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/fault/blame"
@@ -174,11 +173,11 @@ async def compact(c):
 	a := reading{}.newAgent(t, m)
 	s, err := a.Start(t.Context(), pagesTask, "0")
 	require.NoError(t, err)
-	require.NoError(t, m.(contexts.Rehearser).Rehearse(t.Context(), s, a))
+	require.NoError(t, m.Abilities().Rehearse(t.Context(), s, a))
 	assert.Equal(t, 8, strings.Count(b.noted(t), "-1.0"))
 
 	b.job.Policy = withoutScores{b.job.Policy}
-	err = m.(contexts.Rehearser).Rehearse(t.Context(), s, a)
+	err = m.Abilities().Rehearse(t.Context(), s, a)
 	assert.Regexp(t, `m1\.py:4: score: the policy cannot score`, err)
 	assert.Equal(t, blame.Job, blame.Of(err))
 }

@@ -63,7 +63,7 @@ func TestAToolInGoGivesTheTurnsOfItsTwinInPython(t *testing.T) {
 			q.Messages = slices.Concat(q.Messages, []rollout.Message{*last.Reply}, answers)
 		}
 	}
-	inGo, err := contexts.NewContextTools(contexts.Operation{Schema: inPython.(contexts.Schemer).Schemas()[0], Run: run})
+	inGo, err := contexts.NewContextTools(contexts.Operation{Schema: inPython.Abilities().Schemas[0], Run: run})
 	require.NoError(t, err)
 	describe := func(m contexts.Manager) (turns []string) {
 		end := counting{plan: "sub:x add:c"}.play(t, m)

@@ -34,9 +34,9 @@ func newFolder(c agent.Config) (*folder, error) {
 	}
 	f, acts := &folder{}, false
 	for _, member := range contexts.Members(c.Context) {
-		_, appends := member.Manager.(contexts.AppendOnly)
-		acts = acts || !appends
-		if m, ok := contexts.As[*contexts.Summarize](member.Manager); ok && m.Config().ReplaceRequest {
+		_, compacts := contexts.CompactorOf(member.Manager)
+		acts = acts || compacts
+		if notes, ok := member.Manager.Abilities().Options.(contexts.SummarizeConfig); ok && notes.ReplaceRequest {
 			f.replacesRequests = true
 		}
 	}
@@ -49,7 +49,15 @@ func newFolder(c agent.Config) (*folder, error) {
 	c.FinalAnswer = new(false)
 	var err error
 	f.Agent, err = agent.New(c)
-	return f, err
+	if err != nil {
+		return nil, err
+	}
+	for _, member := range contexts.Members(c.Context) {
+		if err := checkHandsOver(member.Manager, f.Agent); err != nil {
+			return nil, ManagerError{err}
+		}
+	}
+	return f, nil
 }
 
 // start returns the state of a conversation that begins with these messages.
@@ -85,7 +93,7 @@ func (m *Model) RehearseFolds(ctx context.Context, task rollout.Task) error {
 		return err
 	}
 	s.Branch = "rehearsal"
-	return own.Manager().(contexts.Rehearser).Rehearse(ctx, s, own) // a list is one
+	return own.Manager().Abilities().Rehearse(ctx, s, own) // that of a list is never nil
 }
 
 // withUnread puts back the messages of the user that the model has not read, if a fold has removed them from before.
