@@ -275,7 +275,7 @@ func (s *Search) finish() {
 	s.done = true
 	s.Close()
 	// A function may have been allowed to read outcomes, and have read none.
-	if run, isFunc := s.waiter.(*FuncRun); isFunc {
+	if run, isFunc := s.waiter.(interface{ ReadOutcomes() bool }); isFunc {
 		s.tree.isOutcomeAdaptive = run.ReadOutcomes()
 	}
 	s.prune()

@@ -58,7 +58,8 @@ type Config struct {
 	// Sources has the player and the rewards of each source of a mixture, by the name in [rollout.Task].Source.
 	Sources  map[string]*Source
 	Strategy search.Strategy
-	// Credit is the advantage estimator. Fold has the rules that reward single turns around folds, or is nil.
+	// Credit is the advantage estimator. Without one, a group has only its tree, and no rows. Fold has the rules that
+	// reward single turns around folds, or is nil.
 	Credit Credit
 	Fold   *shaping.FoldRules
 	// Memory returns what earlier groups have left for a task that is being played. It can be nil, and is called from

@@ -50,7 +50,7 @@ func (e *engine) finish(ctx context.Context, a *openGroup) {
 			return func() { e.dropBroken(ctx, a, broken) }
 		}
 		found := e.findForCredit(timed, a)
-		if !e.willBeDropped(tree) {
+		if e.Credit != nil && !e.willBeDropped(tree) {
 			e.askCredit(timed, a)
 			a.rows, a.teacherErr = e.teach(timed, a)
 		}

@@ -31,7 +31,9 @@ func (e *engine) write(a *openGroup) {
 	e.groups <- one
 	go func() {
 		var err error
-		g.Rows, err = a.buildRows()
+		if e.Credit != nil {
+			g.Rows, err = a.buildRows()
+		}
 		g.Rows.Seconds = seconds
 		a.markAnswer(g.Rows)
 		g.Report = a.observer.Report()

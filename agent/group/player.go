@@ -4,14 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"focus/agent"
+	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
+	"focus/internal/batch/wiring"
 	"focus/internal/config/unmade"
 	"focus/internal/resume/runseed"
+	"focus/policy"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -37,11 +39,14 @@ type Config struct {
 // Player generates the group of rollouts for a task. [New] makes one. It is safe for concurrent use.
 type Player struct {
 	agent    *agent.Agent
+	policy   policy.Policy
+	source   *batch.Source
 	strategy search.Strategy
-	value    value.Func
-	seed     runseed.Seed
-	// pausedTime is the ability of the policy, and may be nil.
-	pausedTime func() time.Duration
+	// values is nil without [Config].Value.
+	values *batch.Values
+	seed   runseed.Seed
+	// rootWeight is [credit.Tree].Planned, or 0 if the strategy does not tell its size.
+	rootWeight int
 }
 
 var errNotMade = errors.New("group: make the Player with group.New")
@@ -57,19 +62,44 @@ func New(ctx context.Context, c Config) (*Player, error) {
 	if err := probe(ctx, c.Agent); err != nil {
 		return nil, fmt.Errorf("group: %w", err)
 	}
-	p := &Player{strategy: c.Search.Strategy(), value: c.Value, seed: runseed.Of(c.Agent.Seed)}
+	strategy, ownFunc, err := wiring.AdoptFunc(c.Search.Strategy(), nil)
+	if err != nil {
+		return nil, fmt.Errorf("group: %w", err)
+	}
 	c.Agent.UniqueCallIDs = true
-	c.Agent.BranchPoints = branchPoints(p.strategy, c.Agent)
-	var err error
-	p.agent, err = agent.New(c.Agent)
+	// The choice of the strategy comes first, then the agent's, then the context manager's.
+	if strategy.BranchPoints != nil || c.Agent.BranchPoints == nil {
+		c.Agent.BranchPoints = wiring.BranchPoints(strategy, c.Agent.Context)
+	}
+	loop, err := wiring.NewLoop(c.Agent)
 	if err != nil {
 		return nil, err
 	}
-	p.pausedTime = c.Agent.Policy.Abilities().PausedTime
+	can := c.Agent.Env.Abilities()
+	source := &batch.Source{Player: withoutPrefixes{loop}}
+	wiring.DescribeSource(source, can)
+	onlyAtRoot := wiring.ForksOnlyAtRoot(strategy, loop.Manager(), wiring.HasOneReply(can, loop))
+	p := &Player{
+		agent: loop.Agent, policy: c.Agent.Policy, source: source, strategy: strategy, seed: runseed.Of(c.Agent.Seed),
+		rootWeight: wiring.Trial{Strategy: strategy, IsOneFunction: ownFunc != nil, ForksOnlyAtRoot: onlyAtRoot}.KnownSize(),
+	}
+	if c.Value != nil {
+		p.values = wiring.Values(c.Value)
+	}
 	if err := p.check(); err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+// withoutPrefixes starts each rollout at the beginning of its task, also if the task has a solved conversation. A tree
+// does not tell [Player.Rows] whether that conversation was reproduced.
+type withoutPrefixes struct{ wiring.Loop }
+
+func (w withoutPrefixes) Abilities() batch.Abilities {
+	can := w.Loop.Abilities()
+	can.Follow = nil
+	return can
 }
 
 // probe completes the abilities of the policy and of the environment. Without it, the rows of a server would lack the
@@ -95,21 +125,6 @@ func probe(ctx context.Context, a agent.Config) error {
 	return nil
 }
 
-// branchPoints chooses where a search may branch. The choice of the strategy comes first, then the agent's, then the
-// context manager's. Without any, a strategy that branches gets every decision. Nil leaves the choice to the agent.
-func branchPoints(s search.Strategy, a agent.Config) rollout.BranchPoints {
-	if s.BranchPoints != nil {
-		return s.BranchPoints
-	}
-	if a.BranchPoints != nil {
-		return a.BranchPoints
-	}
-	if _, chosen := contexts.BranchPointsOf(a.Context); !chosen && s.Inner() {
-		return rollout.EveryDecision{}
-	}
-	return nil
-}
-
 // check reports every part that a job would refuse, or that only a job can play.
 func (p *Player) check() error {
 	var errs []error
@@ -124,7 +139,7 @@ func (p *Player) check() error {
 		errs = append(errs, errors.New("group: the environment gives no rewards; let it score, or use cmd.Job with Rewards"))
 	}
 	refuse(s.Rewinds(), "it needs the turns of mistakes, so use cmd.Job")
-	refuse(s.Values() && p.value == nil, "it needs Config.Value")
+	refuse(s.Values() && p.values == nil, "it needs Config.Value")
 	refuse(s.Inner() && can.Branching() == env.RootOnly, "it branches within a rollout, but the environment can only start at the beginning")
 	refuse(s.Segments() && !cutsReplies(p.agent.Manager()), "it branches within a reply, so it needs contexts.Segments")
 	model := p.agent.Abilities()
@@ -137,7 +152,7 @@ func (p *Player) check() error {
 		refuse(model.Description.LogprobMode == string(rollout.LogprobsRaw), needs+"processed logprobs, and the policy reports raw ones")
 	}
 	refuse(s.Logprobs() && model.Description.Capabilities["logprobs"] == false, "it needs logprobs, and the policy gives none")
-	refuse(p.rootWeight() == 0, "set PlannedRollouts to the number of rollouts of a tree in which none ends early")
+	refuse(p.rootWeight == 0, "set PlannedRollouts to the number of rollouts of a tree in which none ends early")
 	return errors.Join(errs...)
 }
 
@@ -153,18 +168,16 @@ func (p *Player) Rows(t *search.Tree, e credit.Estimator) (dataset.Rows, error) 
 	if p.agent == nil {
 		return dataset.Rows{}, errNotMade
 	}
-	if e.Options == (credit.Options{}) {
-		e.Options = credit.DefaultOptions()
-	}
+	e, rules := wiring.Complete(e)
 	if err := checkEstimator(e); err != nil {
 		return dataset.Rows{}, fmt.Errorf("group: credit: %w", err)
 	}
 	c := Converter{
 		Estimate: func(_ string, numbers credit.Tree) (*credit.Credit, error) { return e.Estimate(numbers) },
-		Seed:     string(p.seed), Planned: p.rootWeight(),
+		Seed:     string(p.seed), Planned: p.rootWeight,
 	}
-	if e.Abilities().ReadsShaping {
-		c.FoldRules = DefaultFoldRules()
+	if rules != nil {
+		c.FoldRules = FoldRules(*rules)
 	}
 	tree, err := c.Convert(t)
 	if err != nil {

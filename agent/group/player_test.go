@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -106,24 +107,81 @@ func TestWhatOnlyAJobCanPlayIsRefused(t *testing.T) {
 
 // The other rollouts would be the short ones, and a biased sample.
 func TestABrokenRolloutLeavesNoTree(t *testing.T) {
-	broken := errors.New("the server is gone")
-	var calls atomic.Int64
+	synctest.Test(t, func(t *testing.T) {
+		broken := errors.New("the server is gone")
+		var calls atomic.Int64
+		c := sums()
+		c.Agent.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+			if calls.Add(1) >= 5 {
+				return nil, broken
+			}
+			return append(scripted.Encode("Two."), scripted.IMEnd), nil
+		})
+		task := c.Agent.Env.Abilities().Task(1, 0)
+		tree, err := must(group.New(t.Context(), c)).Play(t.Context(), task)
+		require.ErrorIs(t, err, broken)
+		require.Nil(t, tree)
+
+		c = sums()
+		c.Value = func(context.Context, rollout.State) (float64, error) { return 0, broken }
+		_, err = must(group.New(t.Context(), c)).Play(t.Context(), task)
+		require.ErrorIs(t, err, broken)
+
+		c = sums()
+		c.Search = search.Func{Run: func(context.Context, *search.FuncTree) error { return broken }, PlannedRollouts: 1}
+		_, err = must(group.New(t.Context(), c)).Play(t.Context(), task)
+		require.ErrorIs(t, err, broken)
+
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, err = must(group.New(t.Context(), sums())).Play(cancelled, task)
+		require.ErrorIs(t, err, context.Canceled)
+	})
+}
+
+// flakyEnv fails in its second step.
+type flakyEnv struct {
+	env.Env
+	steps atomic.Int64
+}
+
+func (e *flakyEnv) Step(ctx context.Context, s env.Session, action rollout.Action) (env.Session, *rollout.Transition, error) {
+	if e.steps.Add(1) == 2 {
+		return s, nil, errors.New("the connection was reset")
+	}
+	return e.Env.Step(ctx, s, action)
+}
+
+// If a retry sampled again, the replies after which an environment breaks would be rare in the rows.
+func TestARetryKeepsTheRepliesOfItsRollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+		c := sums()
+		task := c.Agent.Env.Abilities().Task(1, 0)
+		c.Search = search.Group{Size: 1}
+		c.Agent.Env = &flakyEnv{Env: c.Agent.Env}
+		c.Agent.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+			calls.Add(1)
+			return append(scripted.Encode(step), scripted.IMEnd), nil
+		})
+		tree, err := must(group.New(t.Context(), c)).Play(t.Context(), task)
+		require.NoError(t, err)
+		end := tree.Node(1)
+		require.True(t, end.State.Reason().Scored())
+		require.Equal(t, 2, end.Attempt)
+		require.EqualValues(t, end.State.Len(), calls.Load())
+	})
+}
+
+func TestAPromptThatIsTooLongStaysInTheTree(t *testing.T) {
 	c := sums()
 	c.Agent.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
-		if calls.Add(1) == 5 {
-			return nil, broken
-		}
-		return append(scripted.Encode("Two."), scripted.IMEnd), nil
+		return nil, policy.ErrContextFull
 	})
-	task := c.Agent.Env.Abilities().Task(1, 0)
-	tree, err := must(group.New(t.Context(), c)).Play(t.Context(), task)
-	require.ErrorIs(t, err, broken)
-	require.Nil(t, tree)
-
-	c = sums()
-	c.Value = func(context.Context, rollout.State) (float64, error) { return 0, broken }
-	_, err = must(group.New(t.Context(), c)).Play(t.Context(), task)
-	require.ErrorIs(t, err, broken)
+	tree, err := must(group.New(t.Context(), c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0))
+	require.NoError(t, err)
+	require.Len(t, tree.Node(search.Root).Children(), 8)
+	require.Equal(t, rollout.StopFailed, tree.Node(1).State.Reason())
 }
 
 func TestABudgetWithoutRoomForOneExpansionIsRefused(t *testing.T) {
@@ -202,7 +260,7 @@ func TestPlayClosesEveryWorkspace(t *testing.T) {
 		c.Agent.Env = countedEnv{c.Agent.Env, &open}
 		c.Agent.Policy = scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 			if calls.Add(1) == failsAt {
-				return nil, errors.New("the server is gone")
+				return nil, &policy.Error{Detail: "the server is gone"} // the engine does not repeat a failed request
 			}
 			return append(scripted.Encode(step), scripted.IMEnd), nil
 		})

@@ -18,7 +18,10 @@ type Loop struct {
 // NewLoop returns the player of an agent.
 func NewLoop(c agent.Config) (Loop, error) {
 	a, err := agent.New(c)
-	return Loop{a, c.Env.Abilities()}, err
+	if err != nil {
+		return Loop{}, err
+	}
+	return Loop{a, c.Env.Abilities()}, nil
 }
 
 // Abilities implements [batch.Player].

@@ -32,7 +32,7 @@ type Trial struct {
 // RootWeight returns the weight that the root of each tree has in the loss. Any constant gives an unbiased gradient. The
 // constant is the planned number of rollouts, with which a rollout has the mean weight 1, as in a group.
 func (t Trial) RootWeight(ctx context.Context) batch.RootWeight {
-	if planned := t.knownSize(); planned != 0 {
+	if planned := t.KnownSize(); planned != 0 {
 		return batch.RootWeight{Planned: planned}
 	}
 	tree := search.NewTree("", t.First)
@@ -44,9 +44,9 @@ func (t Trial) RootWeight(ctx context.Context) batch.RootWeight {
 	return batch.RootWeightOf(tree, t.ComparesHints)
 }
 
-// knownSize returns the planned number of rollouts of a tree ([credit.Tree].Planned), if the search strategy tells it.
+// KnownSize returns the planned number of rollouts of a tree ([credit.Tree].Planned), if the search strategy tells it.
 // The result is 0 if a made-up tree must be grown to find it.
-func (t Trial) knownSize() int {
+func (t Trial) KnownSize() int {
 	switch {
 	case t.IsOneFunction && t.Strategy.PlannedRollouts > 0:
 		return t.Strategy.PlannedRollouts

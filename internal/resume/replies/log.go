@@ -43,7 +43,9 @@ type Log struct {
 	// Exported lets [Log.Finish] keep the entries that were used, for [Log.Export], until [Log.Forget].
 	Exported bool
 
+	// dir is the folder of the files. A log from [InMemory] has none, and keeps all entries in buf.
 	dir         string
+	inMemory    bool
 	header      Header
 	lost        []Loss
 	differences []Difference
@@ -132,6 +134,12 @@ type Counts struct {
 // from the folders of other runs, and copies what is used of them. The pictures of each log lie beside its folder.
 func Open(dir string, h Header, others ...string) (*Log, error) {
 	return openLog(dir, h, nil, others)
+}
+
+// InMemory returns a log that writes no file, and leaves pictures where they are. It serves the retries of one task, and
+// frees no entry while it is in use.
+func InMemory() *Log {
+	return &Log{inMemory: true, failed: make(chan struct{}), done: make(chan struct{}), index: map[uint64]map[uint64]place{}}
 }
 
 // Resume is [Open] for a run that stores [Log.Bookmark] with its groups. It reads the log in dir from the last stored

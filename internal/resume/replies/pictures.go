@@ -21,7 +21,12 @@ func (l *Log) UsePictures(s *picture.Store) { l.pictures = s }
 
 // offload moves a picture to the store of the run. An error stops the job, because no row may name a picture
 // that the store lacks, and the model is not the cause.
-func (l *Log) offload(p rollout.Picture) error { return blame.Mark(blame.Job, l.pictures.Offload(p)) }
+func (l *Log) offload(p rollout.Picture) error {
+	if l.inMemory {
+		return nil
+	}
+	return blame.Mark(blame.Job, l.pictures.Offload(p))
+}
 
 func (l *Log) offloadPrompt(prompt rollout.Tokens) error {
 	for _, span := range prompt.Pictures(0) {
@@ -50,6 +55,9 @@ func (a *Answers) StorePictures(messages ...rollout.Message) error {
 // Attach gives a picture of an entry its bytes, and copies them if only a reused run has them. It reports false
 // if they are lost. The caller must then treat the entry as missing.
 func (a *Answers) Attach(p *rollout.Picture) bool {
+	if a.log.inMemory {
+		return false
+	}
 	own := a.log.pictures
 	*p = own.Attach(*p)
 	if _, err := p.Bytes(); err == nil {

@@ -1,8 +1,10 @@
 package replies
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,7 +30,7 @@ func (l *Log) ready() bool {
 	if l.err != nil || l.closed {
 		return false
 	}
-	if l.own == nil {
+	if l.own == nil && !l.inMemory {
 		if err := l.create(); err != nil {
 			l.fail(err)
 		}
@@ -102,7 +104,7 @@ func (l *Log) flusher() {
 
 // flush writes the buffer to the file.
 func (l *Log) flush() {
-	if l.err != nil || len(l.buf) == 0 {
+	if l.err != nil || len(l.buf) == 0 || l.inMemory {
 		return
 	}
 	n, err := l.own.Write(l.buf)
@@ -153,12 +155,20 @@ func (l *Log) peek(n name) (kind, []byte, bool) {
 		return 0, nil, false
 	}
 	l.flushFor(p)
-	payload, ok := readEntry(l.files[p.file], n, p)
+	payload, ok := readEntry(l.fileOf(p), n, p)
 	return p.kind, payload, ok
 }
 
+// fileOf returns the file that has an entry. It may be read without the lock, because entries are only appended.
+func (l *Log) fileOf(p place) io.ReaderAt {
+	if l.inMemory {
+		return bytes.NewReader(l.buf)
+	}
+	return l.files[p.file]
+}
+
 // readEntry returns the payload of an entry, unless it is damaged.
-func readEntry(f *os.File, n name, p place) ([]byte, bool) {
+func readEntry(f io.ReaderAt, n name, p place) ([]byte, bool) {
 	frame := make([]byte, p.size)
 	if _, err := f.ReadAt(frame, p.offset); err != nil {
 		return nil, false
@@ -175,7 +185,7 @@ func (l *Log) mustDecideAgain(n name) bool {
 }
 
 // find returns the place of an entry. The entry is then in the file, and counts as used.
-func (l *Log) find(n name) (*os.File, place, bool) {
+func (l *Log) find(n name) (io.ReaderAt, place, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p, ok := l.index[n.task][n.request]
@@ -188,7 +198,7 @@ func (l *Log) find(n name) (*os.File, place, bool) {
 		used.origin = ours
 		l.put(n, used)
 	}
-	return l.files[p.file], p, true
+	return l.fileOf(p), p, true
 }
 
 // Close writes the last entries and closes all files. It returns the first error in writing.
