@@ -70,7 +70,7 @@ func (x *exchange) generate(ctx context.Context) (_ *rollout.Turn, _ stopHit, er
 // requestContext returns a context that has the origin of a request, and ends at its time limit.
 func (a *Agent) requestContext(ctx context.Context, whose policy.Origin) (context.Context, context.CancelFunc) {
 	cancel := func() {}
-	switch paused := pausetime.Of(a.cfg.Replies, a.can.PausedTime); {
+	switch paused := pausetime.Of(a.cfg.Replies, a.can.Control().PausedTime()); {
 	case a.cfg.GenerateTimeout <= 0:
 	case paused == nil:
 		ctx, cancel = context.WithTimeout(ctx, a.cfg.GenerateTimeout)

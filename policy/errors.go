@@ -18,8 +18,10 @@ var (
 	// ErrEcho: the server used another prompt than it was sent. None of its
 	// replies can be trusted, so the run must stop.
 	ErrEcho = errors.New("server used another prompt than it was sent")
-	// ErrWeightsKept is an error of [Abilities.LoadWeights] after which the policy has the same weights as before.
+	// ErrWeightsKept is an error of [Backend.LoadWeights] after which the policy has the same weights as before.
 	ErrWeightsKept = errors.New("the old weights stay")
+	// ErrUnimplemented is the error of a method that a [Backend] lacks. The call has changed nothing.
+	ErrUnimplemented = errors.New("the policy cannot do this")
 	// ErrNoPictures: a conversation has a picture, and the policy cannot prove that the model would see it.
 	// That is a fault of the job, so the run must stop.
 	ErrNoPictures = errors.New("the policy cannot take images")

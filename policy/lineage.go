@@ -10,7 +10,7 @@ type Lineage struct {
 	Name string
 	// Missed has, by URL, the label of each server that was down when the newest weights were loaded.
 	Missed map[string]string
-	// Training is set after [Abilities.Train].
+	// Training is set after [Backend.Train].
 	Training *Training
 }
 
@@ -29,7 +29,7 @@ type Training struct {
 	Everyone string
 	// KeepPictures has the URLs of the servers that may still have pictures which older weights have encoded.
 	KeepPictures []string `json:",omitempty"`
-	// Adapter is the name of the LoRA adapter in the last call of [Abilities.SetAdapter]. It is empty if there was
+	// Adapter is the name of the LoRA adapter in the last call of [Backend.SetAdapter]. It is empty if there was
 	// none.
 	Adapter string `json:",omitempty"`
 }

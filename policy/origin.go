@@ -18,13 +18,13 @@ type Origin struct {
 	Branch, Place string
 	// TurnsBefore is set in the requests of a fold, whose places count from 0. It counts the rollout's turns before them.
 	TurnsBefore int
-	// Limit is the time limit of the request, if that stands still in the pauses of [Abilities.PausedTime].
+	// Limit is the time limit of the request, if that stands still in the pauses of [Backend.PausedTime].
 	Limit interface {
 		Serving(send func() error) error
 	} `json:"-"`
 }
 
-// Serving calls send, during which the time limit of the request runs also in a pause. A policy that has the ability
+// Serving calls send, during which the time limit of the request runs also in a pause. A policy whose backend has
 // PausedTime sends each request this way. Otherwise a request that hangs would hold up a pause for ever.
 func (o Origin) Serving(send func() error) error {
 	if o.Limit == nil {

@@ -3,9 +3,7 @@ package policy
 import (
 	"context"
 	"encoding/json"
-	"time"
 
-	"focus/internal/client/sampler"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/template"
 	"focus/rollout"
@@ -58,9 +56,6 @@ type Abilities struct {
 	Score func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error)
 	// ScoreTop is Score that also returns the k most probable ids in each place. The prefix is not empty, and k may be 0.
 	ScoreTop func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (Scores, error)
-	// FixWeights makes the policy a teacher; call it after Probe. From then on it returns scores only from servers that
-	// have just shown their weights to be those of the start.
-	FixWeights func()
 	// Vocabulary returns the tokens by id, as the tokenizer's file spells them. An id that it lacks has "".
 	Vocabulary func() []string
 	// CheckArrays returns an error that says what to change, unless replies that are sampled with sp have
@@ -113,55 +108,9 @@ type Abilities struct {
 	Notices []notice.Warning
 	// Description is written to the run.
 	Description Description
-	// LoadWeights replaces the weights by those in a checkpoint folder, and names them.
-	// Requests may run meanwhile. Those that begin after it has returned nil get the new weights.
-	LoadWeights func(ctx context.Context, checkpoint string, version rollout.PolicyVersion) error
-	// Restarted returns the URLs of the servers that answer, and that a restart has cost a trainer's weights. Once
-	// a request waits, it also returns those that a job with the same checkpoint has used until it was closed. A server
-	// that has failed in an update is returned whenever Reload should try it again.
-	Restarted func(context.Context) []string
-	// Reload gives those servers the checkpoint of the last LoadWeights again, while the others work. A server gets work
-	// only if unchanged returns nil after it has read the files. Do not call it during a Pause. It does not wait for a sick
-	// server: it returns the error of an outage, and a later call has the result.
-	Reload func(ctx context.Context, checkpoint string, unchanged func() error) error
-	// GuardUpdates makes each later LoadWeights and Reload call check before each request that changes a server. After an
-	// error of check, that request is not sent. It is for a caller that can lose its servers to another process.
-	GuardUpdates func(check func() error)
-	// SetVersion names the weights. A trainer that moves weights itself calls it when they have
-	// arrived. Requests that begin after it record this version.
-	SetVersion func(rollout.PolicyVersion)
-	// SetAdapter names the LoRA adapter that samples from now on. Call it after Train, in a Pause, and before
-	// SetVersion. A server that lacks the adapter gets no work. After an error, sample nothing before an update.
-	SetAdapter func(name string) error
-	// CheckUpdate examines weights that a trainer has moved itself. Call it after SetVersion and before the Pause
-	// ends. An error proves that the servers do not all have the same weights.
-	CheckUpdate func() error
-	// UpdateMetrics returns what the last LoadWeights or CheckUpdate has measured, by the names of a batch's metrics.
-	UpdateMetrics func() map[string]float64
-	// Train gives a trainer the say over the weights; call it after Probe and before the first request.
-	// From then on a server works only with proof that its process took the last LoadWeights, or was there
-	// for the whole Pause before the last SetVersion. The present weights get this version, if it is not
-	// empty. The error says that they are left from an earlier training: sample nothing before an update.
-	Train func(context.Context, rollout.PolicyVersion) error
-	// Lineage returns what the policy knows about the weights of its servers.
-	Lineage func() Lineage
-	// Inherit takes over the Lineage of an earlier policy. Call it after Probe and before the first request,
-	// and in a training also during the pause of each update, in place of SetVersion.
-	Inherit func(Lineage)
-	// Pause returns when the servers work on no request, and sends none until resume is called.
-	// Replies that it has interrupted then go on.
-	Pause func(context.Context) (resume func(), err error)
-	// PausedTime returns for how long pauses and updates of the weights have held back requests so far. That time
-	// counts towards no time limit of a request or a search.
-	PausedTime func() time.Duration
-	// Servers returns the state and the counts of each server, also of those that have left.
-	Servers func() []Server
-	// Samplers returns the servers that get work, for the tests of focus doctor. Only the policies of focus set it.
-	Samplers func(context.Context) []sampler.Server
-	// Share says which part of the servers this process has, from 0 to 1, when several use them. It applies
-	// to their slots, their caches and the limit of connections. byURL has the servers whose part is
-	// another one. At least one request can always run.
-	Share func(part float64, byURL map[string]float64)
+	// Backend manages the servers or the engine of the policy, and their weights. It is nil if there is nothing to
+	// manage; [Abilities.Control] saves that check.
+	Backend Backend
 	// Probe checks the server before a run starts.
 	Probe func(context.Context) error
 	// Close releases what the policy holds.

@@ -93,9 +93,13 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 		results: make(chan workResult, c.Concurrency), groups: make(chan chan builtGroup, maxBuilt), open: map[*openGroup]bool{},
 		filter: newFilter(c.DropBy, c.Sources), warnings: warnings,
 	}
-	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking, c.Policy.Abilities().PausedTime}
+	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking, c.Policy.Abilities().Control().PausedTime()}
 	defer e.govern(ctx)()
-	e.observer().Observe(events.Started{Load: e.load, Servers: c.Policy.Abilities().Servers})
+	started := events.Started{Load: e.load}
+	if can := c.Policy.Abilities(); can.HasServers() {
+		started.Servers = can.Backend.Servers
+	}
+	e.observer().Observe(started)
 	defer e.observer().Observe(events.Ended{})
 	e.standstills = &standstills{standstill.NewWatcher(), warnings}
 	stopWatching := e.standstills.watcher.Start(c.IsCallerStopped)

@@ -74,12 +74,12 @@ type governor struct {
 
 // govern starts a governor if the concurrency can grow. It returns a function that stops the governor.
 func (e *engine) govern(ctx context.Context) (end func()) {
-	servers := e.Policy.Abilities().Servers
-	if e.Growth == nil || servers == nil {
+	can := e.Policy.Abilities()
+	if e.Growth == nil || !can.HasServers() {
 		return func() {}
 	}
 	g := &governor{
-		engine: e, servers: servers, wake: make(chan struct{}, 1), nextGrowth: time.Now().Add(growEvery),
+		engine: e, servers: can.Backend.Servers, wake: make(chan struct{}, 1), nextGrowth: time.Now().Add(growEvery),
 		rule: concurrency.Rule{Least: e.Concurrency, Environment: e.Growth.Environment, GroupSize: e.Strategy.Rollouts},
 		room: room{weight: e.Growth.Weight, busiest: e.Concurrency},
 	}

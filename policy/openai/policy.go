@@ -67,7 +67,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	return policy.Abilities{
 		Window: p.window(), StopIDs: []rollout.TokenID{markEnd}, Template: native{p.words},
 		Variables: []string{"parallel_tool_calls", "tool_choice"}, WithVariables: p.withFields,
-		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close, Share: p.share,
+		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close, Backend: backend{p: p},
 		CheckPictures: p.client.CheckPictures,
 		Warnings:      []string{notTrainable},
 		Notices:       []notice.Warning{{Code: notice.NotTrainable, Text: notTrainable}},
@@ -78,11 +78,17 @@ func (p *Policy) Abilities() policy.Abilities {
 	}
 }
 
-// share limits this process to its part of the connections to the API, if the job sets their number. The default number
+// backend is the part of [policy.Backend] that a chat API has.
+type backend struct {
+	policy.UnimplementedBackend
+	p *Policy
+}
+
+// Share limits this process to its part of the connections to the API, if the job sets their number. The default number
 // applies to each process.
-func (p *Policy) share(part float64, _ map[string]float64) {
-	if p.config.Connections > 0 {
-		p.client.Share(part)
+func (b backend) Share(part float64, _ map[string]float64) {
+	if b.p.config.Connections > 0 {
+		b.p.client.Share(part)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// setAdapter implements [policy.Abilities.SetAdapter].
+// setAdapter implements [policy.Backend.SetAdapter].
 func (u *updateTracker) setAdapter(name string) error {
 	for _, r := range u.fleet.all() {
 		if engine := r.probeResult.Load().Engine; engine != "" && engine != "vLLM" {

@@ -14,7 +14,7 @@ import (
 func (f *farm) sendAdapter(p *Policy, hosts, name string, version rollout.PolicyVersion) (err error) {
 	f.paused(p, version, func() {
 		f.with(hosts, func(m *machine) { m.adapter = name })
-		err = p.Abilities().SetAdapter(name)
+		err = p.Abilities().Backend.SetAdapter(name)
 	})
 	return err
 }
@@ -70,6 +70,6 @@ func TestAWorkerFollowsTheAdapterOfItsOwner(t *testing.T) {
 func TestOnlyVLLMTakesANamedAdapter(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		c.start("a", fake.Config{SGLang: true})
-		require.ErrorContains(t, c.policy("a").Abilities().SetAdapter("one"), "only on vLLM")
+		require.ErrorContains(t, c.policy("a").Abilities().Backend.SetAdapter("one"), "only on vLLM")
 	})
 }

@@ -60,16 +60,16 @@ func TestOnlyServersThatGetWorkMustAgreeAfterAnUpdate(t *testing.T) {
 				answers.Store(host+"/v1/completions", `{"choices": [`+strings.Repeat(choice+",", checkedIDs/6-1)+choice+`]}`)
 				answers.Store(host+"/weight_checker", `{"checksums": {"dp0:tp0:model.norm.weight": "old"}}`)
 			}
-			require.NoError(t, can.Train(t.Context(), "0"))
-			resume, err := can.Pause(t.Context())
+			require.NoError(t, can.Backend.Train(t.Context(), "0"))
+			resume, err := can.Backend.Pause(t.Context())
 			require.NoError(t, err)
 			defer resume()
 			answers.Store("a/weight_checker", `{"checksums": {"dp0:tp0:model.norm.weight": "new"}}`)
 			a.SetWeights("1")
 			b.SetWeights(label)
-			can.SetVersion("1")
-			require.Equal(t, fails, can.CheckUpdate() != nil)
-			require.Equal(t, fails, can.UpdateMetrics()["update/changed_tensors"] == 0)
+			can.Backend.SetVersion("1")
+			require.Equal(t, fails, can.Backend.CheckUpdate() != nil)
+			require.Equal(t, fails, can.Backend.UpdateMetrics()["update/changed_tensors"] == 0)
 		})
 	}
 }

@@ -39,7 +39,7 @@
 //     named just before the request. A replica without the newest weights gets no work.
 //  10. A replica that joins or returns is probed first. While none is up, requests wait.
 //
-// After [policy.Abilities.Train], a trainer says which weights are the newest. The rules below then
+// After [policy.Backend.Train], a trainer says which weights are the newest. The rules below then
 // decide the version of a span, and not the name that a server gives:
 //
 //  11. Each update records a proof for each process that took it: a mark in its label, a name that

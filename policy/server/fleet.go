@@ -239,7 +239,7 @@ func (f *fleet) eject(r *replica, why error) {
 	}
 }
 
-// share implements [policy.Abilities.Share]. It limits this policy to a part of each server's capacity.
+// share implements [policy.Backend.Share]. It limits this policy to a part of each server's capacity.
 func (f *fleet) share(part float64, byURL map[string]float64) {
 	byURL = maps.Clone(byURL)
 	requests := max(1, int(part*float64(cmp.Or(f.connections, math.MaxInt32))))

@@ -16,7 +16,7 @@ func TestAGuardStopsAnUpdateBetweenAnyTwoSteps(t *testing.T) {
 	for _, last := range steps[:3] {
 		afterAnUpdate(t, func(t *testing.T, f *farm, p *Policy, folder string) {
 			var lostAt atomic.Pointer[machine]
-			p.Abilities().GuardUpdates(func() error {
+			p.Abilities().Backend.GuardUpdates(func() error {
 				if lostAt.Load() != nil {
 					return errLost
 				}

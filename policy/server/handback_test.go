@@ -26,12 +26,12 @@ func TestAJobTakesBackItsServersFromOneThatHasEnded(t *testing.T) {
 		for range 2 {
 			require.NoError(t, secondJob(t, f, folder).Close())
 			time.Sleep(time.Minute)
-			require.Empty(t, can.Restarted(t.Context()), "no request of the first job waits")
+			require.Empty(t, can.Backend.Restarted(t.Context()), "no request of the first job waits")
 
 			f.send("a b", "two")() // the label is no proof
 			require.Empty(t, f.truth(p))
-			require.Equal(t, []string{"http://a", "http://b"}, can.Restarted(t.Context()))
-			require.NoError(t, can.Reload(t.Context(), folder, sameFiles))
+			require.Equal(t, []string{"http://a", "http://b"}, can.Backend.Restarted(t.Context()))
+			require.NoError(t, can.Backend.Reload(t.Context(), folder, sameFiles))
 			require.Equal(t, "a:1=one b:1=one", f.truth(p))
 		}
 	})
@@ -49,7 +49,7 @@ func TestAJobLeavesServersAloneThatWereNotHandedBack(t *testing.T) {
 			require.NoError(t, second.Close())
 		},
 		"it ends after another process has taken its place": func(t *testing.T, _ *farm, second *Policy, _ string) {
-			second.Abilities().GuardUpdates(func() error { return errors.New("the run has another owner") })
+			second.Abilities().Backend.GuardUpdates(func() error { return errors.New("the run has another owner") })
 			require.NoError(t, second.Close())
 		},
 	} {
@@ -58,7 +58,7 @@ func TestAJobLeavesServersAloneThatWereNotHandedBack(t *testing.T) {
 				then(t, f, secondJob(t, f, folder), folder)
 				time.Sleep(time.Minute)
 				require.Empty(t, f.truth(p))
-				require.Empty(t, p.Abilities().Restarted(t.Context()))
+				require.Empty(t, p.Abilities().Backend.Restarted(t.Context()))
 				require.ErrorContains(t, p.fleet.noReplicaError(), "If a second job has loaded them, close it")
 			})
 		})
@@ -90,7 +90,7 @@ func TestAJobLeavesServersWithAnotherCheckpointAlone(t *testing.T) {
 				require.NoError(t, second.Close())
 				time.Sleep(time.Minute)
 				require.Empty(t, f.truth(p))
-				require.Empty(t, p.Abilities().Restarted(t.Context()))
+				require.Empty(t, p.Abilities().Backend.Restarted(t.Context()))
 			})
 		})
 	}

@@ -76,7 +76,7 @@ func TestAHostedTeacherWaitsForItsQueueAndAsksOnce(t *testing.T) {
 		require.NoError(t, err)
 		defer func() { require.NoError(t, p.Close()) }()
 		require.NoError(t, p.Probe(t.Context()))
-		p.Abilities().FixWeights()
+		p.Abilities().Backend.FixWeights()
 		relay.wait = 10 * time.Minute
 		relay.asked = 0
 		sp := sampling(1)

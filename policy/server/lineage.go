@@ -134,7 +134,7 @@ func (l *ledger) followProofs(t *policy.Training) {
 	}
 }
 
-// inherit implements [policy.Abilities.Inherit]. It takes over what another policy has learned about the weights of
+// inherit implements [policy.Backend.Inherit]. It takes over what another policy has learned about the weights of
 // the servers.
 func (u *updateTracker) inherit(lineage policy.Lineage) {
 	if lineage.Training != nil {

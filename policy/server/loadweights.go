@@ -41,7 +41,7 @@ type weightLoader struct {
 	history  update.History
 	// lastTook is the duration of the last update that some server has taken.
 	lastTook time.Duration
-	// guard is the check of [policy.Abilities.GuardUpdates], or nil.
+	// guard is the check of [policy.Backend.GuardUpdates], or nil.
 	guard func() error
 	// lastWasAdapter says that the last checkpoint of a training was a LoRA adapter. mixedKinds says that an earlier
 	// update was, or may have been, of the other kind.
@@ -189,7 +189,7 @@ func (wl *weightLoader) observeFirstWeights(ctx context.Context) {
 	wl.updateOfWorking().Begin(ctx)
 }
 
-// checkUpdate implements [policy.Abilities.CheckUpdate].
+// checkUpdate implements [policy.Backend.CheckUpdate].
 func (wl *weightLoader) checkUpdate() error {
 	if wl.trustWeights {
 		return nil

@@ -31,7 +31,7 @@ func TestATrainingWarnsOfACacheThatMayNotBeEmptied(t *testing.T) {
 				"vllm:cache_config_info{kv_offloading_backend=%q,kv_offloading_size=%q} 1.0\n", c.externalQueries, c.backend, c.size)
 			var notice strings.Builder
 			p := probed(t, s, func(cfg *Config) { cfg.Notice = &notice })
-			require.NoError(t, p.Abilities().Train(t.Context(), "0"))
+			require.NoError(t, p.Abilities().Backend.Train(t.Context(), "0"))
 			require.NoError(t, p.Close())
 			require.Equal(t, c.warns, strings.Contains(notice.String(), "cache of older weights"), notice.String())
 		})

@@ -36,7 +36,7 @@ func TestAPauseInterruptsRepliesAndTheTrainerNamesTheWeights(t *testing.T) {
 				})
 				time.Sleep(110 * time.Millisecond)
 			}
-			resume, err := p.Abilities().Pause(t.Context())
+			resume, err := p.Abilities().Backend.Pause(t.Context())
 			require.NoError(t, err)
 			before := a.Stats().Requests
 			if labels != nil {
@@ -61,7 +61,7 @@ func TestAPauseAbortsAllRequestsOfAServerWithOneCall(t *testing.T) {
 		replies.Go(func() { play(t.Context(), t, p, 20) })
 		time.Sleep(1500 * time.Millisecond)
 		before := a.Stats()
-		resume, err := p.Abilities().Pause(t.Context())
+		resume, err := p.Abilities().Backend.Pause(t.Context())
 		require.NoError(t, err)
 		assert.EqualValues(t, 20, before.Active)
 		assert.EqualValues(t, 1, a.Stats().Aborts-before.Aborts)

@@ -80,7 +80,7 @@ func (p *Policy) SetVersion(v rollout.PolicyVersion) {
 	p.tracker.setVersion(v)
 }
 
-// LoadWeights implements [policy.Abilities.LoadWeights]. It is no error if some replicas miss the
+// LoadWeights implements [policy.Backend.LoadWeights]. It is no error if some replicas miss the
 // update, as long as they get no work: a training goes on with the others.
 func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
 	return p.loader.loadWeights(ctx, folder, version)
@@ -93,7 +93,7 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 	return p.loader.updateWeights(ctx, folder, version, report)
 }
 
-// train implements [policy.Abilities.Train].
+// train implements [policy.Backend.Train].
 func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error {
 	err := p.tracker.train(ctx, version)
 	// The training can go on even after an error, if it begins with an update. That update is compared with the
@@ -102,7 +102,7 @@ func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error
 	return err
 }
 
-// pauseForTrainer implements [policy.Abilities.Pause].
+// pauseForTrainer implements [policy.Backend.Pause].
 func (p *Policy) pauseForTrainer(ctx context.Context) (func(), error) {
 	p.fleet.stopReloads()
 	resume, err := p.pauser.pause(ctx)
@@ -116,7 +116,7 @@ func (p *Policy) pauseForTrainer(ctx context.Context) (func(), error) {
 	}, nil
 }
 
-// lineage implements [policy.Abilities.Lineage].
+// lineage implements [policy.Backend.Lineage].
 func (p *Policy) lineage() (lineage policy.Lineage) {
 	p.fleet.read(func(l *ledger) { lineage = l.lineage() })
 	return lineage
@@ -141,27 +141,11 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.Window = s.Window
 	a.Probe = p.Probe
 	a.Close = p.Close
-	a.SetVersion = p.SetVersion
-	a.SetAdapter = p.tracker.setAdapter
-	a.LoadWeights = p.LoadWeights
-	a.Restarted = p.loader.restartedURLs
-	a.GuardUpdates = p.loader.setGuard
-	a.Reload = p.loader.reload
-	a.CheckUpdate = p.loader.checkUpdate
-	a.UpdateMetrics = p.loader.history.Metrics
-	a.Pause = p.pauseForTrainer
-	a.PausedTime = p.pauser.clock.Total
-	a.Servers = p.Servers
-	a.Samplers = p.prober.samplers
-	a.Train = p.train
-	a.Lineage = p.lineage
-	a.Inherit = p.tracker.inherit
-	a.Share = p.fleet.share
+	a.Backend = backend{p}
 	a.CheckArrays = p.prober.checkArrays
 	a.CheckPictures = p.pictures.checkPictures
 	a.PictureIDs = slices.Clone(p.model.pictureIDs)
 	a.Bind = p.pictures.bind
-	a.FixWeights = p.teacher.fixWeights
 	if s.Score {
 		a.Score, a.ScoreTop = p.Score, p.generator.scoreTop
 	}

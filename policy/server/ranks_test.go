@@ -219,7 +219,7 @@ func TestATeacherIsLookedAtOnTheRankThatScored(t *testing.T) {
 	eachRoute(t, func(t *testing.T, s *parallel) {
 		p := s.policy()
 		s.with(func() { s.ranks[1].weights = 1 })
-		p.Abilities().FixWeights()
+		p.Abilities().Backend.FixWeights()
 		var group sync.WaitGroup
 		for i := range 60 {
 			group.Go(func() {
@@ -249,7 +249,7 @@ func TestAPauseReachesEachProcessOfAServer(t *testing.T) {
 			require.Positive(t, k.Stats().Active)
 		}
 		began := time.Now()
-		resume, err := p.Abilities().Pause(t.Context())
+		resume, err := p.Abilities().Backend.Pause(t.Context())
 		require.NoError(t, err)
 		require.Less(t, time.Since(began), time.Second)
 		resume()

@@ -58,7 +58,7 @@ func (wl *weightLoader) restarted(ctx context.Context) []*replica {
 	return found
 }
 
-// restartedURLs implements [policy.Abilities.Restarted].
+// restartedURLs implements [policy.Backend.Restarted].
 func (wl *weightLoader) restartedURLs(ctx context.Context) (urls []string) {
 	for _, r := range wl.nextToReload(ctx) {
 		urls = append(urls, r.conn.Name)
@@ -123,7 +123,7 @@ func (l *ledger) hasRestarted(r *replica, s observedState) bool {
 // errReloading is the result of a call of reload that has left its work to the background.
 var errReloading = blame.Mark(blame.Gone, errors.New("no server has loaded the weights again yet"))
 
-// reload implements [policy.Abilities.Reload]. It finishes a reload that has ended in the background, or else begins
+// reload implements [policy.Backend.Reload]. It finishes a reload that has ended in the background, or else begins
 // those that are due. It waits only for replicas that have restarted.
 func (wl *weightLoader) reload(ctx context.Context, folder string, unchanged func() error) error {
 	wl.updating.Lock()

@@ -55,20 +55,20 @@ func (f *farm) onRequest(act func(m *machine, path string)) {
 func TestAReloadTouchesOnlyTheReplicaThatHasRestarted(t *testing.T) {
 	afterAnUpdate(t, func(t *testing.T, f *farm, p *Policy, folder string) {
 		can := p.Abilities()
-		require.Empty(t, can.Restarted(t.Context()))
+		require.Empty(t, can.Backend.Restarted(t.Context()))
 		salt := p.served.salt(p.served.newest.Load())
 		for range 2 {
 			f.with("b", (*machine).restart) // no request fails
 			require.Equal(t, "a:1=one", f.truth(p))
-			require.Equal(t, []string{"http://b"}, can.Restarted(t.Context()))
+			require.Equal(t, []string{"http://b"}, can.Backend.Restarted(t.Context()))
 			f.onRequest(func(m *machine, path string) {
 				if m == f.machines["a"] && path == "/pause" {
 					t.Error("the working replica was paused")
 				}
 			})
-			require.NoError(t, can.Reload(t.Context(), folder, sameFiles))
+			require.NoError(t, can.Backend.Reload(t.Context(), folder, sameFiles))
 			require.Equal(t, "a:1=one b:1=one", f.truth(p))
-			require.Empty(t, can.Restarted(t.Context()))
+			require.Empty(t, can.Backend.Restarted(t.Context()))
 		}
 		require.NotEqual(t, salt, p.served.salt(p.served.newest.Load()), "the first weights may have filled a cache under it")
 	})
@@ -77,11 +77,11 @@ func TestAReloadTouchesOnlyTheReplicaThatHasRestarted(t *testing.T) {
 func TestAWorkerUsesAReloadedServerOnlyWithTheOwnersProof(t *testing.T) {
 	afterAnUpdate(t, func(t *testing.T, f *farm, p *Policy, folder string) {
 		worker := f.policy("a b")
-		worker.Abilities().Inherit(p.lineage())
+		worker.Abilities().Backend.Inherit(p.lineage())
 		f.with("b", (*machine).restart)
 		time.Sleep(time.Minute)
 		changed := errors.New("the trainer has written its next step")
-		err := p.Abilities().Reload(t.Context(), folder, func() error {
+		err := p.Abilities().Backend.Reload(t.Context(), folder, func() error {
 			f.send("b", "two")()
 			time.Sleep(10 * time.Second) // both see the label of version 1
 			require.Equal(t, "up stale", statesOf(p.fleet))
@@ -89,14 +89,14 @@ func TestAWorkerUsesAReloadedServerOnlyWithTheOwnersProof(t *testing.T) {
 			return changed
 		})
 		require.ErrorIs(t, err, changed)
-		worker.Abilities().Inherit(p.lineage())
+		worker.Abilities().Backend.Inherit(p.lineage())
 		require.Equal(t, "a:1=one", f.truth(p))
 		require.Equal(t, "a:1=one", f.truth(worker))
-		require.Empty(t, p.Abilities().Restarted(t.Context()), "one process gets one load")
+		require.Empty(t, p.Abilities().Backend.Restarted(t.Context()), "one process gets one load")
 
 		f.with("b", (*machine).restart)
-		require.NoError(t, p.Abilities().Reload(t.Context(), folder, sameFiles))
-		worker.Abilities().Inherit(p.lineage())
+		require.NoError(t, p.Abilities().Backend.Reload(t.Context(), folder, sameFiles))
+		worker.Abilities().Backend.Inherit(p.lineage())
 		require.Equal(t, "a:1=one b:1=one", f.truth(worker))
 	})
 }
@@ -116,13 +116,13 @@ func TestARestartAtAnyStepOfAReloadGivesNoWrongVersion(t *testing.T) {
 					m.restart()
 				}
 			})
-			_ = p.Abilities().Reload(t.Context(), folder, sameFiles) // the rows below show whether it has succeeded
+			_ = p.Abilities().Backend.Reload(t.Context(), folder, sameFiles) // the rows below show whether it has succeeded
 			f.onRequest(nil)
 			hit = left <= 0
 			require.NotContains(t, f.truth(p), "first", "request %d", step)
 			time.Sleep(5 * time.Second)
-			if p.Abilities().Restarted(t.Context()) != nil {
-				require.NoError(t, p.Abilities().Reload(t.Context(), folder, sameFiles))
+			if p.Abilities().Backend.Restarted(t.Context()) != nil {
+				require.NoError(t, p.Abilities().Backend.Reload(t.Context(), folder, sameFiles))
 			}
 			require.Equal(t, "a:1=one b:1=one", f.truth(p), "request %d", step)
 		}
@@ -150,7 +150,7 @@ func TestAReloadLeavesTheWeightsOfOthersAlone(t *testing.T) {
 			afterAnUpdate(t, func(t *testing.T, f *farm, p *Policy, folder string) {
 				change(t, f)
 				time.Sleep(time.Minute)
-				require.Error(t, p.Abilities().Reload(t.Context(), folder, sameFiles))
+				require.Error(t, p.Abilities().Backend.Reload(t.Context(), folder, sameFiles))
 				f.with("a b", func(m *machine) { require.NotEqual(t, "one", m.weights) })
 				require.Empty(t, f.truth(p))
 			})
@@ -168,7 +168,7 @@ func TestALateAnswerWithTheLastLabelPreventsNoReload(t *testing.T) {
 		require.Equal(t, "a:2=one b:2=one", f.truth(p))
 		f.with("b", (*machine).restart)
 		time.Sleep(time.Minute)
-		require.Equal(t, []string{"http://b"}, p.Abilities().Restarted(t.Context()))
+		require.Equal(t, []string{"http://b"}, p.Abilities().Backend.Restarted(t.Context()))
 	})
 }
 
@@ -192,7 +192,7 @@ func TestAReloadBringsBackAnAdapter(t *testing.T) {
 			f.with("a", func(m *machine) { m.restart(); m.adapter = startedWith })
 			time.Sleep(time.Minute)
 			require.Empty(t, f.truth(p))
-			require.NoError(t, p.Abilities().Reload(t.Context(), adapter, sameFiles))
+			require.NoError(t, p.Abilities().Backend.Reload(t.Context(), adapter, sameFiles))
 			require.Equal(t, "a:1+mine=one", f.truth(p))
 		}
 
@@ -200,7 +200,7 @@ func TestAReloadBringsBackAnAdapter(t *testing.T) {
 		require.NoError(t, p.LoadWeights(t.Context(), adapter, "3"))
 		f.with("a", (*machine).restart)
 		time.Sleep(time.Minute)
-		require.ErrorContains(t, p.Abilities().Reload(t.Context(), adapter, sameFiles), "both the adapter and its base model")
+		require.ErrorContains(t, p.Abilities().Backend.Reload(t.Context(), adapter, sameFiles), "both the adapter and its base model")
 	})
 }
 

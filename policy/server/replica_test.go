@@ -80,7 +80,7 @@ func TestAPauseIsNoPartOfTheWaitForAGoneServer(t *testing.T) {
 		ctx := blame.WithOutageWait(t.Context(), &blame.OutageWait{Limit: 15 * time.Minute})
 		c.kill("a")
 		time.AfterFunc(5*time.Minute, func() {
-			resume, err := p.Abilities().Pause(t.Context())
+			resume, err := p.Abilities().Backend.Pause(t.Context())
 			assert.NoError(t, err)
 			time.AfterFunc(20*time.Minute, resume)
 		})
@@ -88,7 +88,7 @@ func TestAPauseIsNoPartOfTheWaitForAGoneServer(t *testing.T) {
 		_, err := p.Generate(ctx, prompt(1), sampling(4))
 		require.ErrorIs(t, err, blame.ErrStillGone)
 		require.InDelta(t, 35, time.Since(started).Minutes(), 1)
-		require.InDelta(t, 20, p.Abilities().PausedTime().Minutes(), 0.1)
+		require.InDelta(t, 20, p.Abilities().Backend.PausedTime()().Minutes(), 0.1)
 	})
 }
 

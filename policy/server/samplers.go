@@ -15,9 +15,9 @@ import (
 	"focus/rollout"
 )
 
-// samplers implements [policy.Abilities.Samplers].
+// samplers implements [policy.Backend.Samplers].
 func (pb *prober) samplers(ctx context.Context) []sampler.Server {
-	var all []sampler.Server
+	all := []sampler.Server{} // nil would stand for a policy without servers
 	for _, r := range pb.fleet.all() {
 		if !pb.fleet.works(r) {
 			continue

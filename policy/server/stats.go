@@ -39,9 +39,10 @@ func (p *Policy) Stats() Stats {
 }
 
 // servers implements [Policy.Servers].
-func (f *fleet) servers() (servers []policy.Server) {
+func (f *fleet) servers() []policy.Server {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	servers := make([]policy.Server, 0, len(f.ledger.replicas)) // nil would stand for a policy without servers
 	for _, r := range f.ledger.replicas {
 		w, label := f.served.newest.Load(), r.observed.Name
 		if w.training != nil && w.unproven(r) == nil {

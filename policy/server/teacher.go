@@ -80,7 +80,7 @@ type teacher struct {
 	modelPath string
 }
 
-// fixWeights implements [policy.Abilities.FixWeights].
+// fixWeights implements [policy.Backend.FixWeights].
 func (t *teacher) fixWeights() { t.enabled.Store(true) }
 
 func (t *teacher) isEnabled() bool { return t.enabled.Load() }

@@ -109,7 +109,7 @@ func (s *school) change(host string, f func(*teacherServer)) {
 
 // score returns the logprob of one id. Each call begins a new conversation.
 func (s *school) score(ctx context.Context, p *Policy) (float32, error) {
-	p.Abilities().FixWeights()
+	p.Abilities().Backend.FixWeights()
 	ctx = blame.WithOutageWait(ctx, &blame.OutageWait{Limit: time.Minute})
 	got, err := p.generator.scoreTop(ctx, rollout.NewTokens(1), []rollout.TokenID{3}, 0)
 	if err != nil {

@@ -62,7 +62,7 @@ func (f *farm) truth(p *Policy) string {
 
 // paused calls move in a pause, and then names the weights unless version is empty.
 func (f *farm) paused(p *Policy, version rollout.PolicyVersion, move func()) {
-	resume, err := p.Abilities().Pause(f.t.Context())
+	resume, err := p.Abilities().Backend.Pause(f.t.Context())
 	require.NoError(f.t, err)
 	move()
 	if version != "" {

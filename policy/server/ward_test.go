@@ -156,14 +156,14 @@ func inWard(t *testing.T, name, kind string, folders []string, test func(*testin
 	})
 }
 
-func (w *ward) announce() { w.worker.Abilities().Inherit(w.owner.lineage()) }
+func (w *ward) announce() { w.worker.Abilities().Backend.Inherit(w.owner.lineage()) }
 
 func (w *ward) watch(ctx context.Context) {
 	can := w.owner.Abilities()
 	for w.kind != bySending && sleep(ctx, 500*time.Millisecond) == nil {
 		w.changing <- struct{}{}
-		if can.Restarted(ctx) != nil {
-			_ = can.Reload(ctx, w.folders[w.step], sameFiles) // the replies show whether it has succeeded
+		if can.Backend.Restarted(ctx) != nil {
+			_ = can.Backend.Reload(ctx, w.folders[w.step], sameFiles) // the replies show whether it has succeeded
 			w.announce()
 		}
 		<-w.changing

@@ -169,7 +169,9 @@ func (p *Policy) Version() rollout.PolicyVersion { return p.present().version }
 func (p *Policy) Abilities() policy.Abilities {
 	a := p.Chat.Abilities()
 	a.ExactTokens, a.Reproducible, a.Window = true, true, p.Engine().model.Window
-	a.Score, a.LoadWeights, a.SetVersion, a.Close = p.Score, p.LoadWeights, p.rename, p.Close
+	a.Score = p.Score
+	a.Backend = backend{p: p}
+	a.Close = p.Close
 	a.CheckArrays = checkArrays
 	a.ScoreTop = p.scoreTop
 	a.Sampled = p.sampled.Load

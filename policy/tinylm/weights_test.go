@@ -38,7 +38,7 @@ func TestRepliesNameTheirWeightsAcrossAnUpdate(t *testing.T) {
 			}
 		})
 	}
-	assert.NoError(t, p.Abilities().LoadWeights(t.Context(), folder, "v2"))
+	assert.NoError(t, p.Abilities().Backend.LoadWeights(t.Context(), folder, "v2"))
 	assert.EqualValues(t, "v2", play(0))
 	assert.Same(t, size, p.Engine().prefix.size, "the new cache may take the memory of the old one")
 	players.Wait()

@@ -83,10 +83,11 @@ func loadWeights(ctx context.Context, p policy.Policy, w rundir.Weights, report 
 		return servers.UpdateWeights(ctx, w.Checkpoint, w.Version, report)
 	}
 	can := p.Abilities()
-	if can.LoadWeights == nil {
+	err := can.Control().LoadWeights(ctx, w.Checkpoint, w.Version)
+	if errors.Is(err, policy.ErrUnimplemented) {
 		return fmt.Errorf("a policy of kind %s cannot load weights; for vLLM or SGLang, use `kind: server`; %w", can.Description.Kind, policy.ErrWeightsKept)
 	}
-	return can.LoadWeights(ctx, w.Checkpoint, w.Version)
+	return err
 }
 
 // sendWeights does not probe the policy, because a server that stayed paused would not answer.

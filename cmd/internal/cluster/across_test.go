@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/training"
 	"focus/dataset"
+	"focus/internal/testkit/backendtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -29,8 +30,8 @@ type watchedPause struct {
 
 func (p watchedPause) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
-	pause := can.Pause
-	can.Pause = func(ctx context.Context) (func(), error) {
+	pause := can.Backend.Pause
+	backendtest.Override(&can).Pause = func(ctx context.Context) (func(), error) {
 		p.begin()
 		return pause(ctx)
 	}

@@ -16,6 +16,7 @@ import (
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/config"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -52,8 +53,8 @@ type named struct{ *scripted.Policy }
 
 func (p named) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
-	can.SetVersion = p.SetVersion
-	can.Lineage = func() policy.Lineage {
+	backendtest.Override(&can).SetVersion = p.SetVersion
+	backendtest.Override(&can).Lineage = func() policy.Lineage {
 		return policy.Lineage{Name: "inherited", Missed: map[string]string{"a": ""}, First: policy.Labelled{Logprobs: policy.Logprobs{-1}}}
 	}
 	return can

@@ -59,9 +59,9 @@ func (o *Owner) enrol(h hello) (w *welcome) {
 		w.Orders.Version = o.job.Model.Policy.Version()
 		if w.Orders.Trained != nil {
 			// A server may have got the weights since the last update was announced.
-			w.Orders.Trained = cmp.Or(trainedOf(o.job.Model.Can), w.Orders.Trained)
-		} else if lineage := o.job.Model.Can.Lineage; lineage != nil {
-			w.Lineage = new(lineage())
+			w.Orders.Trained = cmp.Or(trainedOf(o.job.Model.Can.Control()), w.Orders.Trained)
+		} else {
+			w.Lineage = new(o.job.Model.Can.Control().Lineage())
 		}
 	})
 	return w

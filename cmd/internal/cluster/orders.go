@@ -99,7 +99,7 @@ type follower struct {
 // begin catches up with the owner's weights, and then follows the first orders.
 func (f *follower) begin(ctx context.Context) error {
 	w := f.welcome
-	can := f.policy.Abilities()
+	backend := f.policy.Abilities().Control()
 	if f.worker.policy != nil {
 		return f.follow(ctx, w.Orders) // the main job has caught up
 	}
@@ -108,11 +108,14 @@ func (f *follower) begin(ctx context.Context) error {
 			return err
 		}
 		f.done.Updates = w.Orders.Updates
-	} else if can.SetVersion != nil && w.Orders.Version != w.Header.Weights {
-		can.SetVersion(w.Orders.Version) // policy.version names only the weights at the start
+	} else if w.Orders.Version != w.Header.Weights {
+		// policy.version names only the weights at the start.
+		if err := backend.SetVersion(w.Orders.Version); err != nil && !errors.Is(err, policy.ErrUnimplemented) {
+			return err
+		}
 	}
-	if can.Inherit != nil && w.Lineage != nil {
-		can.Inherit(*w.Lineage)
+	if w.Lineage != nil {
+		backend.Inherit(*w.Lineage)
 	}
 	return f.follow(ctx, w.Orders)
 }
@@ -139,7 +142,7 @@ func (f *follower) followAll(ctx context.Context) error {
 // follow takes new weights before it ends a pause, so that no token gets the old version.
 func (f *follower) follow(ctx context.Context, next orders) (err error) {
 	if next.Paused && f.resume == nil {
-		f.resume, err = f.policy.Abilities().Pause(ctx)
+		f.resume, err = f.policy.Abilities().Control().Pause(ctx)
 		if err != nil {
 			return err
 		}
@@ -170,19 +173,20 @@ func (f *follower) follow(ctx context.Context, next orders) (err error) {
 
 // update gives the policy of the worker the new version, and the new weights if it runs the model itself.
 func (f *follower) update(ctx context.Context, next orders) error {
-	can := f.policy.Abilities()
+	backend := f.policy.Abilities().Control()
 	if next.Trained != nil {
-		return next.Trained.applyTo(can, f.host)
+		return next.Trained.applyTo(backend, f.host)
 	}
-	if can.SetVersion != nil && slices.Equal(next.Checkpoint, f.done.Checkpoint) {
-		can.SetVersion(next.Version)
-		return nil
+	if slices.Equal(next.Checkpoint, f.done.Checkpoint) {
+		if err := backend.SetVersion(next.Version); !errors.Is(err, policy.ErrUnimplemented) {
+			return err
+		}
 	}
 	dir := filepath.Join(f.dir, "weights")
 	if err := errors.Join(os.RemoveAll(dir), f.fetch(ctx, dir, next.Checkpoint)); err != nil {
 		return err
 	}
-	return can.LoadWeights(ctx, dir, next.Version)
+	return backend.LoadWeights(ctx, dir, next.Version)
 }
 
 // playBeside works for these queues too, and for no others.

@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/job"
 	"focus/internal/batch/tally"
+	"focus/internal/testkit/backendtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/rollout"
@@ -80,9 +81,10 @@ type served struct {
 }
 
 func (p *served) Abilities() policy.Abilities {
-	return policy.Abilities{
-		Servers:    func() []policy.Server { return []policy.Server{p.server} },
-		SetVersion: func(v rollout.PolicyVersion) { p.name = v },
-		Inherit:    func(l policy.Lineage) { p.name = rollout.PolicyVersion(l.Name) },
-	}
+	var can policy.Abilities
+	backend := backendtest.Override(&can)
+	backend.Servers = func() []policy.Server { return []policy.Server{p.server} }
+	backend.SetVersion = func(v rollout.PolicyVersion) { p.name = v }
+	backend.Inherit = func(l policy.Lineage) { p.name = rollout.PolicyVersion(l.Name) }
+	return can
 }

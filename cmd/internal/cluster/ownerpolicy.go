@@ -22,84 +22,83 @@ type ownerPolicy struct {
 
 func (s ownerPolicy) Abilities() policy.Abilities {
 	can := s.Policy.Abilities()
-	can.Pause = s.pause
-	if can.LoadWeights != nil {
-		can.LoadWeights = s.load
-	}
-	if reload := can.Reload; reload != nil {
-		// The workers need no pause: the version stays, and they use these servers only with their new proofs.
-		can.Reload = func(ctx context.Context, folder string, unchanged func() error) error {
-			defer func() { s.announce(s.Version()) }() // after an error too, because some servers may have the weights
-			return reload(ctx, folder, unchanged)
-		}
-	}
-	if name := can.SetVersion; name != nil {
-		can.SetVersion = func(v rollout.PolicyVersion) {
-			name(v)
-			s.announce(v)
-		}
-	}
-	if check := can.CheckUpdate; check != nil {
-		can.CheckUpdate = func() error {
-			defer func() { s.announce(s.Version()) }() // a server that fails the check loses its proof
-			return check()
-		}
-	}
-	if train := can.Train; train != nil {
-		can.Train = func(ctx context.Context, v rollout.PolicyVersion) error {
-			defer func() { s.announce(s.Version()) }()
-			return train(ctx, v)
-		}
-	}
+	can.Backend = ownerBackend{Backend: can.Control(), owner: s.owner, version: s.Version}
 	return can
 }
 
+// ownerBackend tells the workers of each change that it makes to the coordinator's backend.
+type ownerBackend struct {
+	policy.Backend
+	owner   *Owner
+	version func() rollout.PolicyVersion
+}
+
 // announce tells the workers that the weights have a new version.
-func (s ownerPolicy) announce(v rollout.PolicyVersion) {
-	now := trainedOf(s.Policy.Abilities())
-	s.owner.order(func(all *orders) {
+func (b ownerBackend) announce(v rollout.PolicyVersion) {
+	now := trainedOf(b.Backend)
+	b.owner.order(func(all *orders) {
 		all.Updates++
 		all.Version = v
 		all.Trained = now
 	})
 }
 
-// pause pauses the workers, and then the policy of the owner.
-func (s ownerPolicy) pause(ctx context.Context) (func(), error) {
-	resumeWorkers, err := s.owner.pause(ctx)
-	pause := s.Policy.Abilities().Pause
-	if err != nil || pause == nil {
-		return resumeWorkers, err
+func (b ownerBackend) Train(ctx context.Context, v rollout.PolicyVersion) error {
+	err := b.Backend.Train(ctx, v)
+	if !errors.Is(err, policy.ErrUnimplemented) {
+		b.announce(b.version())
 	}
-	resumeOwn, err := pause(ctx)
-	if err != nil {
-		resumeWorkers()
-		return nil, err
-	}
-	return func() {
-		resumeOwn()
-		resumeWorkers()
-	}, nil
+	return err
 }
 
-// load loads new weights. The workers pause for it, so that no token of the new weights gets the old version.
-func (s ownerPolicy) load(ctx context.Context, folder string, v rollout.PolicyVersion) error {
-	o := s.owner
-	can := s.Policy.Abilities()
-	resume, err := o.pause(ctx)
+func (b ownerBackend) SetVersion(v rollout.PolicyVersion) error {
+	if err := b.Backend.SetVersion(v); err != nil {
+		return err
+	}
+	b.announce(v)
+	return nil
+}
+
+func (b ownerBackend) CheckUpdate() error {
+	err := b.Backend.CheckUpdate()
+	if b.Servers() != nil {
+		b.announce(b.version()) // a server that fails the check loses its proof
+	}
+	return err
+}
+
+// Reload does not pause the workers: the version stays, and they use these servers only with their new proofs.
+func (b ownerBackend) Reload(ctx context.Context, folder string, unchanged func() error) error {
+	err := b.Backend.Reload(ctx, folder, unchanged)
+	b.announce(b.version()) // after an error too, because some servers may have the weights
+	return err
+}
+
+// Pause pauses the workers, and then the policy of the owner.
+func (b ownerBackend) Pause(ctx context.Context) (func(), error) {
+	resumeWorkers, err := b.owner.pause(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return job.PauseWithin(ctx, b.Backend, resumeWorkers)
+}
+
+// LoadWeights pauses the workers, so that no token of the new weights gets the old version.
+func (b ownerBackend) LoadWeights(ctx context.Context, folder string, v rollout.PolicyVersion) error {
+	resume, err := b.owner.pause(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", policy.ErrWeightsKept, err)
 	}
 	defer resume()
-	if err := can.LoadWeights(ctx, folder, v); err != nil {
+	if err := b.Backend.LoadWeights(ctx, folder, v); err != nil {
 		return err
 	}
 	// Servers have the weights now, and the workers need only their name.
-	if can.Servers != nil {
-		s.announce(v)
+	if b.Servers() != nil {
+		b.announce(v)
 		return nil
 	}
-	return o.sendCheckpoint(folder, v)
+	return b.owner.sendCheckpoint(folder, v)
 }
 
 // sendCheckpoint gives new weights to workers that run the model themselves, and deletes the copy of the last ones.
@@ -137,11 +136,8 @@ type trained struct {
 }
 
 // trainedOf returns nil for a policy without servers or without a trainer.
-func trainedOf(can policy.Abilities) *trained {
-	if can.Lineage == nil {
-		return nil
-	}
-	l := can.Lineage()
+func trainedOf(backend policy.Backend) *trained {
+	l := backend.Lineage()
 	if l.Training == nil {
 		return nil
 	}
@@ -152,15 +148,15 @@ func trainedOf(can policy.Abilities) *trained {
 
 // applyTo gives the owner's proofs to the policy of a worker. It fails if no server of the worker has taken
 // the weights, because its tasks would wait for an update that waits for them.
-func (t trained) applyTo(can policy.Abilities, host string) error {
+func (t trained) applyTo(backend policy.Backend, host string) error {
 	l := t.Lineage
 	l.Training = new(*l.Training)
 	l.Training.Proofs = maps.Clone(l.Training.Proofs)
 	// On another machine, localhost:8000 is another server, of which the owner's proof says nothing.
 	maps.DeleteFunc(l.Training.Proofs, func(url, _ string) bool { return host != t.Host && local.MatchString(url) })
-	can.Inherit(l)
+	backend.Inherit(l)
 	var urls []string
-	for _, s := range can.Servers() {
+	for _, s := range backend.Servers() {
 		if s.State == policy.ServerLeft {
 			continue
 		}

@@ -67,7 +67,7 @@ func (s *session) useShare(got share) {
 	var j *workerJob
 	s.change(func() { j = s.job })
 	s.workers.Store(int64(got.Workers))
-	if j != nil && s.policy == nil && j.Model.Can.Share != nil {
-		j.Model.Can.Share(got.Part, got.ByURL)
+	if j != nil && s.policy == nil {
+		j.Model.Can.Control().Share(got.Part, got.ByURL)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"focus/cmd/internal/job"
 	"focus/internal/config"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -53,7 +54,7 @@ type sharing struct {
 
 func (p sharing) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
-	can.Share = func(part float64, _ map[string]float64) { p.parts <- part }
+	backendtest.Override(&can).Share = func(part float64, _ map[string]float64) { p.parts <- part }
 	return can
 }
 

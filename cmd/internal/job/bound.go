@@ -90,7 +90,7 @@ func (l *Live) Parts(servers []policy.Server) tally.Parts {
 		Replay:      tally.Change("branch less often, or compare `replay` and `copy` as", "env.branching", ""),
 		Methods:     methods,
 		Rewards:     scorers,
-		Remote:      l.Model.Can.Servers != nil,
+		Remote:      l.Model.Can.HasServers(),
 		Embedded:    model.Embedded,
 		Fixed:       l.Sources.fixedBy(l.Plan),
 		SetsCache:   cmp.Or(l.Plan.Config.Policy.Text("cache_tokens"), "0") != "0",

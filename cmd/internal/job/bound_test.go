@@ -20,6 +20,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/batch/tally"
 	"focus/internal/config"
+	"focus/internal/testkit/backendtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -46,7 +47,7 @@ func (p *loaded) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 
 func (p *loaded) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
-	can.Servers = func() []policy.Server {
+	backendtest.Override(&can).Servers = func() []policy.Server {
 		return []policy.Server{{State: "up", Open: len(p.connections), Waiting: int(p.waiting.Load())}}
 	}
 	return can

@@ -53,7 +53,7 @@ func (s *Source) weight() batch.Weight {
 // growth returns the settings with which the engine raises the number of concurrent rollouts. The result is nil if that
 // number is fixed, or if the policy does not report the load of its servers.
 func (l *Live) growth() *batch.Growth {
-	if l.Model.Can.Servers == nil || l.Sources.fixedBy(l.Plan) != "" {
+	if !l.Model.Can.HasServers() || l.Sources.fixedBy(l.Plan) != "" {
 		return nil
 	}
 	g := &batch.Growth{Meter: l.newMeter()}

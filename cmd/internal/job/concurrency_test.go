@@ -18,6 +18,7 @@ import (
 	"focus/internal/config"
 	"focus/internal/fault/throttle"
 	"focus/internal/host/hostlimit"
+	"focus/internal/testkit/backendtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -126,7 +127,7 @@ type growingPolicy struct {
 
 func (p growingPolicy) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
-	can.Servers = func() []policy.Server { return p.servers }
+	backendtest.Override(&can).Servers = func() []policy.Server { return append([]policy.Server{}, p.servers...) }
 	return can
 }
 

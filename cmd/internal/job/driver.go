@@ -129,18 +129,18 @@ func (d Driven) Forget(key rollout.TaskID) { d.feed.log.Forget(key) }
 // LoadWeights loads a checkpoint into the policy. The end of ctx does not interrupt the loading, because that would
 // leave some servers updated and others paused.
 func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.PolicyVersion) error {
-	load := func() error { return d.Model.Can.LoadWeights(context.WithoutCancel(ctx), path, version) }
-	if d.Model.Can.Servers == nil {
+	load := func() error { return d.Model.Can.Control().LoadWeights(context.WithoutCancel(ctx), path, version) }
+	if !d.Model.Can.HasServers() {
 		return load()
 	}
 	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Claim, d.Dir, load)
 }
 
-// Reload gives the checkpoint of the last update to the servers that have restarted; see [policy.Abilities.Reload].
+// Reload gives the checkpoint of the last update to the servers that have restarted; see [policy.Backend.Reload].
 func (d Driven) Reload(ctx context.Context, path string, version rollout.PolicyVersion, unchanged func() error) error {
 	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Claim, d.Dir, func() error {
 		// A load that is cut off can leave a server paused. The error of ctx tells the next start to finish it.
-		return errors.Join(d.Model.Can.Reload(ctx, path, unchanged), ctx.Err())
+		return errors.Join(d.Model.Can.Control().Reload(ctx, path, unchanged), ctx.Err())
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -17,7 +18,7 @@ import (
 func scriptedModel() *OpenModel {
 	p := scripted.New(guess)
 	m := &OpenModel{Policy: p, Can: p.Abilities()}
-	m.Can.LoadWeights = func(_ context.Context, _ string, v rollout.PolicyVersion) error {
+	backendtest.Override(&m.Can).LoadWeights = func(_ context.Context, _ string, v rollout.PolicyVersion) error {
 		p.SetVersion(v)
 		return nil
 	}
@@ -67,7 +68,7 @@ func TestAModelRecordsNewWeightsUnlessATrainerHasThem(t *testing.T) {
 			m.borrowed = c.borrowed
 			stop := m.followWeights(t.Context(), nil, dir)
 			synctest.Wait()
-			require.NoError(t, m.Can.LoadWeights(t.Context(), "", "step-1"))
+			require.NoError(t, m.Can.Backend.LoadWeights(t.Context(), "", "step-1"))
 			require.NoError(t, stop())
 			require.Equal(t, c.records, m.hasLastWeights(dir), name)
 		})

@@ -2,6 +2,8 @@ package job
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"focus/internal/host/ctxsync"
 	"focus/internal/host/pausetime"
@@ -9,41 +11,30 @@ import (
 	"focus/rollout"
 )
 
-// Pausable returns a policy that has the abilities Pause and PausedTime. If p lacks the first, a pause holds back new
-// requests and waits for the running ones to end.
+// Pausable returns a policy whose backend has Pause and PausedTime. If p does not measure its pauses, a pause holds back
+// new requests and waits for the running ones to end.
 func Pausable(p policy.Policy) policy.Policy {
-	switch can := p.Abilities(); {
-	case can.Pause == nil:
-		return gatedPolicy{p, ctxsync.NewGate(), new(pausetime.Clock)}
-	case can.PausedTime == nil:
-		return timedPolicy{p, new(pausetime.Clock)}
+	if p.Abilities().Control().PausedTime() != nil {
+		return p
 	}
-	return p
+	return gatedPolicy{p, ctxsync.NewGate(), new(pausetime.Clock)}
 }
 
-// timedPolicy measures the pauses of a policy that does not do so itself.
-type timedPolicy struct {
-	policy.Policy
-	clock *pausetime.Clock
-}
-
-func (p timedPolicy) Abilities() policy.Abilities {
-	can := p.Policy.Abilities()
-	pause := can.Pause
-	can.PausedTime = p.clock.Total
-	can.Pause = func(ctx context.Context) (func(), error) {
-		resume, err := pause(ctx)
-		if err != nil {
-			return nil, err
-		}
-		// The clock starts only now, because the pause may have needed a time limit to end a request that hangs.
-		p.clock.Begin()
-		return func() {
-			resume()
-			p.clock.End()
-		}, nil
+// PauseWithin pauses a backend, if it has a pause, during the pause that resumeOuter ends. The result ends both pauses.
+// After an error, both have ended.
+func PauseWithin(ctx context.Context, backend policy.Backend, resumeOuter func()) (resume func(), err error) {
+	resumeInner, err := backend.Pause(ctx)
+	if errors.Is(err, policy.ErrUnimplemented) {
+		return resumeOuter, nil
 	}
-	return can
+	if err != nil {
+		resumeOuter()
+		return nil, err
+	}
+	return func() {
+		resumeInner()
+		resumeOuter()
+	}, nil
 }
 
 type gatedPolicy struct {
@@ -52,17 +43,26 @@ type gatedPolicy struct {
 	clock *pausetime.Clock
 }
 
-func (p gatedPolicy) pause(ctx context.Context) (resume func(), err error) {
-	p.clock.Begin()
-	if err := p.gate.Shut(ctx); err != nil {
-		p.clock.End()
+// gatedBackend shuts the gate of a gatedPolicy for each pause.
+type gatedBackend struct {
+	policy.Backend
+	gate  ctxsync.Gate
+	clock *pausetime.Clock
+}
+
+func (b gatedBackend) Pause(ctx context.Context) (resume func(), err error) {
+	b.clock.Begin()
+	if err := b.gate.Shut(ctx); err != nil {
+		b.clock.End()
 		return nil, err
 	}
-	return func() {
-		p.clock.End()
-		p.gate.Open()
-	}, nil
+	return PauseWithin(ctx, b.Backend, func() {
+		b.clock.End()
+		b.gate.Open()
+	})
 }
+
+func (b gatedBackend) PausedTime() func() time.Duration { return b.clock.Total }
 
 // outsidePause waits until there is no pause, and calls send.
 func (p gatedPolicy) outsidePause(ctx context.Context, send func() error) error {
@@ -79,8 +79,7 @@ func (p gatedPolicy) Generate(ctx context.Context, prompt policy.Prompt, sp roll
 
 func (p gatedPolicy) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
-	can.Pause = p.pause
-	can.PausedTime = p.clock.Total
+	can.Backend = gatedBackend{can.Control(), p.gate, p.clock}
 	if score := can.Score; score != nil {
 		can.Score = func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) (out []float32, err error) {
 			err = p.outsidePause(ctx, func() error {

@@ -171,9 +171,7 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 		p.Waiting = n
 		p.Waited = time.Since(longest.Since).Seconds()
 	}
-	if l.Model.Can.Servers != nil {
-		p.Servers = l.Model.Can.Servers()
-	}
+	p.Servers = l.Model.Can.Control().Servers()
 	if l.Model.Can.Rewrites != nil {
 		p.Rewrites = l.Model.Can.Rewrites()
 	}

@@ -99,9 +99,7 @@ func (ts *teachers) openOne(ctx context.Context, d Deps, p *Plan) (*teacher.Teac
 	t.Window = can.Window
 	t.Score = can.ScoreTop
 	if p.Config.Teacher.Kind != selfKind {
-		if can.FixWeights != nil {
-			can.FixWeights()
-		}
+		can.Control().FixWeights()
 		t.PrepareOwn = model.Prepare
 		student := teacher.Model{Policy: ts.student.Policy, Folder: ts.student.Files.Folder}
 		ts.warnOfFormat(key, student, teacher.Model{Policy: model, Folder: ts.files[key].Folder})

@@ -20,6 +20,7 @@ import (
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/config"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -56,8 +57,10 @@ func newModel() *model {
 
 func (m *model) Abilities() policy.Abilities {
 	can := m.Policy.Abilities()
-	can.Reproducible, can.SetVersion = false, m.SetVersion
-	can.LoadWeights = func(_ context.Context, _ string, v rollout.PolicyVersion) error { m.SetVersion(v); return m.failure }
+	can.Reproducible = false
+	backend := backendtest.Override(&can)
+	backend.SetVersion = m.SetVersion
+	backend.LoadWeights = func(_ context.Context, _ string, v rollout.PolicyVersion) error { m.SetVersion(v); return m.failure }
 	if m.more != nil {
 		m.more(&can)
 	}

@@ -14,6 +14,7 @@ import (
 	"focus/cmd/internal/job"
 	"focus/internal/config"
 	"focus/internal/host/ctxsync"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -35,7 +36,7 @@ func (p ownPause) Generate(ctx context.Context, prompt policy.Prompt, sp rollout
 
 func (p ownPause) Abilities() policy.Abilities {
 	can := p.model.Abilities()
-	can.Pause = func(ctx context.Context) (func(), error) { return p.gate.Open, p.gate.Shut(ctx) }
+	backendtest.Override(&can).Pause = func(ctx context.Context) (func(), error) { return p.gate.Open, p.gate.Shut(ctx) }
 	return can
 }
 

@@ -24,9 +24,7 @@ func (s *Session) batchMetrics(groups []*group, updates int, d dropCounts) metri
 		m.rewind(groups, d)
 	}
 	m.mistakes(groups)
-	if s.run.Model.Can.UpdateMetrics != nil {
-		maps.Copy(m, s.run.Model.Can.UpdateMetrics())
-	}
+	maps.Copy(m, s.backend().UpdateMetrics())
 	return m
 }
 

@@ -29,7 +29,7 @@ func TestScoresWaitDuringAPause(t *testing.T) {
 			}
 		}
 		can := job.Pausable(m).Abilities()
-		resume, err := can.Pause(t.Context())
+		resume, err := can.Backend.Pause(t.Context())
 		require.NoError(t, err)
 		go func() {
 			_, err := can.ScoreTop(t.Context(), rollout.NewTokens(1), nil, 1)
@@ -61,7 +61,7 @@ func TestAPauseLetsARequestThatHangsReachItsTimeLimit(t *testing.T) {
 		began := time.Now()
 		limited, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		resume, err := hanging.Abilities().Pause(limited)
+		resume, err := hanging.Abilities().Backend.Pause(limited)
 		require.NoError(t, err)
 		resume()
 		require.Equal(t, time.Minute, time.Since(began))

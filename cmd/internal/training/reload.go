@@ -24,7 +24,7 @@ const (
 // Watch implements [job.Driver]. It gives the last weights again to servers that have restarted, or have failed in an
 // update. A trainer that waits for a batch sends none.
 func (s *Session) Watch(ctx context.Context) {
-	if s.Ready(ctx) != nil || s.run.Model.Can.Restarted == nil {
+	if s.Ready(ctx) != nil || !s.run.Model.Can.HasServers() {
 		return
 	}
 	pauses := backoff.Doubling{First: watchEvery, Longest: watchAtLeastEvery}
@@ -39,11 +39,10 @@ func (s *Session) Watch(ctx context.Context) {
 
 // reloadRestarted returns false if a server lacks the weights, and cannot get them again.
 func (s *Session) reloadRestarted(ctx context.Context) bool {
-	can := s.run.Model.Can
 	idle := func(server policy.Server) bool {
 		return server.State != policy.ServerUp && server.State != policy.ServerLeft
 	}
-	if !slices.ContainsFunc(can.Servers(), idle) {
+	if !slices.ContainsFunc(s.backend().Servers(), idle) {
 		s.noteLostWeights(nil)
 		return true
 	}
@@ -58,7 +57,7 @@ func (s *Session) reloadRestarted(ctx context.Context) bool {
 	if !w.known {
 		return true // the next call of the trainer loads them into all servers, or says that it cannot
 	}
-	urls := can.Restarted(ctx)
+	urls := s.backend().Restarted(ctx)
 	if len(urls) == 0 {
 		return true
 	}

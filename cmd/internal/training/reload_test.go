@@ -18,6 +18,7 @@ import (
 	"focus/internal/client/weightfiles"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -32,14 +33,14 @@ type restartable struct {
 func newRestartable() *restartable {
 	m := &restartable{model: newModel()}
 	m.more = func(can *policy.Abilities) {
-		can.Servers = func() []policy.Server {
+		backendtest.Override(can).Servers = func() []policy.Server {
 			if m.lost.Load() {
 				return []policy.Server{{URL: "a", State: policy.ServerStale}}
 			}
 			return []policy.Server{{URL: "a", State: policy.ServerUp}}
 		}
-		can.Restarted = func(context.Context) []string { return []string{"a"} }
-		can.Reload = func(_ context.Context, _ string, unchanged func() error) error {
+		backendtest.Override(can).Restarted = func(context.Context) []string { return []string{"a"} }
+		backendtest.Override(can).Reload = func(_ context.Context, _ string, unchanged func() error) error {
 			m.reloads.Add(1)
 			time.Sleep(time.Minute)
 			err := unchanged()
@@ -169,8 +170,8 @@ func TestAnUpdateWaitsOutAnOutage(t *testing.T) {
 			folder := saveWeights(t, t.TempDir(), "two")
 			var began time.Time
 			m.more = func(can *policy.Abilities) {
-				load := can.LoadWeights
-				can.LoadWeights = func(ctx context.Context, path string, v rollout.PolicyVersion) error {
+				load := can.Backend.LoadWeights
+				backendtest.Override(can).LoadWeights = func(ctx context.Context, path string, v rollout.PolicyVersion) error {
 					if v == "2" && began.IsZero() {
 						began = time.Now()
 						if c.overwrite {

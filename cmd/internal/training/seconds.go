@@ -6,7 +6,6 @@ import (
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/host/account"
-	"focus/policy"
 )
 
 // sample notes what the job does for the next batch.
@@ -52,11 +51,7 @@ func (s *Session) addSeconds(step *rundir.Step, groups []*group, began time.Time
 
 // takeBound says what has limited the job since the last batch, and begins to measure anew. The caller holds the lock.
 func (s *Session) takeBound(seconds tally.Account) tally.Bound {
-	var servers []policy.Server
-	if s.run.Model.Can.Servers != nil {
-		servers = s.run.Model.Can.Servers()
-	}
-	parts := s.run.Parts(servers)
+	parts := s.run.Parts(s.backend().Servers())
 	parts.Disk = s.disk()
 	bound := s.spent.Bound(parts, seconds)
 	s.spent = tally.Spent{}

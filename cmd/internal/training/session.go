@@ -202,7 +202,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *batch.Config) er
 		s.sample(m, d)
 	}
 	s.outageWait = c.OutageWait
-	s.pause = c.Policy.Abilities().Pause
+	s.pause = c.Policy.Abilities().Control().Pause
 	first := s.firstWeights(ctx, run, life)
 	s.change(func() {
 		s.run = run

@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 )
 
@@ -19,7 +20,7 @@ func TestAnOlderTrainingStopsBeforeItChangesAnything(t *testing.T) {
 		m := newModel()
 		var guards []func() error
 		m.more = func(can *policy.Abilities) {
-			can.GuardUpdates = func(check func() error) { guards = append(guards, check) }
+			backendtest.Override(can).GuardUpdates = func(check func() error) { guards = append(guards, check) }
 		}
 		older, p := New(Config{Version: "0"}), plan(t, m)
 		p.Mode = job.Trainer{Driver: older}

@@ -12,6 +12,7 @@ import (
 
 	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/tally"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -32,7 +33,7 @@ func TestTheBoundIsTheTrainerIfItIsTheSlowerOne(t *testing.T) {
 		runInBubble(t, name, func(t *testing.T) {
 			m := newModel()
 			m.more = func(can *policy.Abilities) {
-				can.LoadWeights = func(_ context.Context, _ string, v rollout.PolicyVersion) error {
+				backendtest.Override(can).LoadWeights = func(_ context.Context, _ string, v rollout.PolicyVersion) error {
 					time.Sleep(c.load)
 					m.SetVersion(v)
 					return nil

@@ -62,19 +62,24 @@ func (w *weights) waitError() error {
 	return nil
 }
 
+// backend returns what manages the servers and the weights of the job's policy.
+func (s *Session) backend() policy.Backend { return s.run.Model.Can.Control() }
+
 // firstWeights finds out which weights the policy has when the process starts, and gives them the trainer's name.
 func (s *Session) firstWeights(ctx context.Context, run job.Driven, l life) weights {
 	// Servers keep the updates of an earlier process of this training. A policy that runs in this process
 	// has loaded its first weights anew.
 	reloaded := run.Model.Can.Reproducible && run.Model.Policy.Version() == l.First
 	w := weights{original: !l.Moved || reloaded}
-	if run.Model.Can.Train != nil {
-		if err := run.Model.Can.Train(ctx, s.cfg.Version); err != nil {
-			w.original = false
-			w.leftoverErr = fmt.Errorf("%w, so they are not called %q: load the trainer's weights with update_weights, or start the servers again. If they are the right ones, say so with paused(version=…)", err, s.cfg.Version)
+	backend := run.Model.Can.Control()
+	switch err := backend.Train(ctx, s.cfg.Version); {
+	case errors.Is(err, policy.ErrUnimplemented):
+		if w.original && s.cfg.Version != "" {
+			_ = backend.SetVersion(s.cfg.Version) // a policy that takes no name keeps its own
 		}
-	} else if w.original && run.Model.Can.SetVersion != nil && s.cfg.Version != "" {
-		run.Model.Can.SetVersion(s.cfg.Version)
+	case err != nil:
+		w.original = false
+		w.leftoverErr = fmt.Errorf("%w, so they are not called %q: load the trainer's weights with update_weights, or start the servers again. If they are the right ones, say so with paused(version=…)", err, s.cfg.Version)
 	}
 	if l.Moved {
 		w.leftoverErr = nil // this training has left them, and not an earlier one
@@ -227,10 +232,6 @@ func (s *Session) UpdateWeights(ctx context.Context, path string, version rollou
 
 // load ends a move with the weights of a folder. It waits for servers that are away, also if they die in the middle.
 func (s *Session) load(ctx context.Context, w Weights) error {
-	if s.run.Model.Can.LoadWeights == nil {
-		s.endMove(nil)
-		return errors.New("this policy cannot load weights: move them yourself while the job is paused")
-	}
 	tried, touched := false, false
 	err := blame.Await(blame.WithOutageWait(ctx, s.outageWait), func() error {
 		if tried {
@@ -244,6 +245,10 @@ func (s *Session) load(ctx context.Context, w Weights) error {
 		touched = touched || !errors.Is(err, policy.ErrWeightsKept)
 		return err
 	})
+	if errors.Is(err, policy.ErrUnimplemented) {
+		s.endMove(nil)
+		return errors.New("this policy cannot load weights: move them yourself while the job is paused")
+	}
 	if err == nil {
 		err = w.checkFolder()
 		if err != nil {
@@ -327,20 +332,16 @@ func (s *Session) Resume(m Moved) error {
 	}
 	w.pause.Stop()
 	defer w.resume() // requests go on only after the weights have their new name
-	setVersion := s.run.Model.Can.SetVersion
 	switch {
 	case m.Failed:
-		if s.run.Model.Can.Train != nil {
-			setVersion(unknownVersion) // the servers no longer count as untouched
+		if s.run.Model.Can.HasServers() {
+			// The servers no longer count as untouched. Nothing plays after a failed move, whatever the result.
+			_ = s.backend().SetVersion(unknownVersion)
 		}
 		s.failMove()
 	case m.Version == "":
 		// The trainer has paused for another reason than new weights, so no group gets staler.
 		s.endMove(nil)
-	case setVersion == nil:
-		// The next tokens would come from the new weights, and have the old version.
-		s.failMove()
-		return errors.New("this policy cannot be told the version of its weights")
 	default:
 		if err := s.adoptMoved(m); err != nil {
 			s.failMove()
@@ -353,35 +354,48 @@ func (s *Session) Resume(m Moved) error {
 
 // setAdapter tells the policy of an adapter, if the trainer has named one.
 func (s *Session) setAdapter(name string) error {
-	switch {
-	case name == "":
+	if name == "" {
 		return nil
-	case s.run.Model.Can.SetAdapter == nil:
+	}
+	err := s.backend().SetAdapter(name)
+	if errors.Is(err, policy.ErrUnimplemented) {
 		return errors.New("this policy takes no adapter: use a vLLM server, or merge the adapter into the model")
 	}
-	return s.run.Model.Can.SetAdapter(name)
+	return err
+}
+
+// setVersion names the weights of the policy.
+func (s *Session) setVersion(version rollout.PolicyVersion) error {
+	err := s.backend().SetVersion(version)
+	if errors.Is(err, policy.ErrUnimplemented) {
+		// The next tokens would come from the new weights, and have the old version.
+		return errors.New("this policy cannot be told the version of its weights")
+	}
+	return err
 }
 
 // adoptMoved names the weights that the trainer has sent. It returns an error if the job cannot go on with them.
 func (s *Session) adoptMoved(m Moved) error {
 	if err := s.setAdapter(m.Adapter); err != nil {
-		s.run.Model.Can.SetVersion(unknownVersion)
+		return cmp.Or(s.setVersion(unknownVersion), err)
+	}
+	if err := s.setVersion(m.Version); err != nil {
 		return err
 	}
-	s.run.Model.Can.SetVersion(m.Version)
-	if err := s.checkServers(); err != nil || s.run.Model.Can.CheckUpdate == nil {
+	if err := s.checkServers(); err != nil {
 		return err
 	}
-	return s.run.Model.Can.CheckUpdate()
+	return s.backend().CheckUpdate()
 }
 
 // checkServers returns an error if no server is known to have the new weights: each is stale, or has left.
 func (s *Session) checkServers() error {
-	if s.run.Model.Can.Servers == nil {
+	servers := s.backend().Servers()
+	if servers == nil {
 		return nil
 	}
 	var stale []string
-	for _, server := range s.run.Model.Can.Servers() {
+	for _, server := range servers {
 		if server.State == policy.ServerStale {
 			stale = append(stale, server.URL)
 		} else if server.State != policy.ServerLeft {

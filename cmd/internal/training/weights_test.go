@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -21,8 +22,8 @@ func TestNothingPlaysOnWeightsThatNoServerIsKnownToHave(t *testing.T) {
 		var state atomic.Pointer[string]
 		state.Store(new("stale"))
 		m.more = func(can *policy.Abilities) {
-			can.Train = func(context.Context, rollout.PolicyVersion) error { return left }
-			can.Servers = func() []policy.Server { return []policy.Server{{URL: "a", State: *state.Load()}} }
+			backendtest.Override(can).Train = func(context.Context, rollout.PolicyVersion) error { return left }
+			backendtest.Override(can).Servers = func() []policy.Server { return []policy.Server{{URL: "a", State: *state.Load()}} }
 		}
 		s, _ := start(t, m, t.TempDir(), 1)
 		_, err := s.Batch(ctx, 1)
@@ -46,8 +47,8 @@ func TestATrainersOwnUpdateIsCheckedAndMeasured(t *testing.T) {
 		m := newModel()
 		verdict := errors.New("the servers differ")
 		m.more = func(can *policy.Abilities) {
-			can.CheckUpdate = func() error { return verdict }
-			can.UpdateMetrics = func() map[string]float64 { return map[string]float64{"update/logprob_move": 0.25} }
+			backendtest.Override(can).CheckUpdate = func() error { return verdict }
+			backendtest.Override(can).UpdateMetrics = func() map[string]float64 { return map[string]float64{"update/logprob_move": 0.25} }
 		}
 		s, _ := start(t, m, t.TempDir(), 1)
 		require.NoError(t, s.Pause(t.Context()))
@@ -69,7 +70,11 @@ func TestNothingPlaysAfterAnAdapterWasRefused(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel()
-			m.more = func(can *policy.Abilities) { can.SetAdapter = setAdapter }
+			m.more = func(can *policy.Abilities) {
+				if setAdapter != nil {
+					backendtest.Override(can).SetAdapter = setAdapter
+				}
+			}
 			s, _ := start(t, m, t.TempDir(), 1)
 			require.NoError(t, s.Pause(t.Context()))
 			require.ErrorContains(t, s.Resume(Moved{Adapter: "mine"}), "needs a version")
@@ -78,4 +83,19 @@ func TestNothingPlaysAfterAnAdapterWasRefused(t *testing.T) {
 			require.ErrorIs(t, err, errUnknown)
 		})
 	}
+}
+
+func TestAPolicyWithoutABackendRefusesNewWeights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel()
+		m.more = func(can *policy.Abilities) { can.Backend = nil }
+		s, _ := start(t, m, t.TempDir(), 1)
+		require.ErrorContains(t, s.UpdateWeights(t.Context(), t.TempDir(), "1"), "cannot load weights")
+		take(t, s, 1) // the old weights are still valid
+
+		require.NoError(t, s.Pause(t.Context()))
+		require.ErrorContains(t, s.Resume(Moved{Version: "1", Adapter: "mine"}), "cannot be told the version")
+		_, err := s.Batch(t.Context(), 1)
+		require.ErrorIs(t, err, errUnknown)
+	})
 }

@@ -134,7 +134,7 @@ func (r *Rehearsal) examinePolicy(ctx context.Context, l *job.Live, o RehearsalO
 
 func (r *Rehearsal) tryUpdate(ctx context.Context, l *job.Live, o RehearsalOptions) {
 	if o.Checkpoint == "" {
-		if l.Model.Can.LoadWeights != nil {
+		if can := l.Model.Can; can.Backend != nil && can.ExactTokens { // nobody trains a chat API
 			r.add("update", "not tried", "add --checkpoint FOLDER, with weights that your trainer has saved")
 		}
 		return
@@ -168,10 +168,7 @@ func doubtsUpdate(w notice.Warning) bool {
 
 // checkReplicas fails for each server that gets no work, because it could join the real job untested.
 func (r *Rehearsal) checkReplicas(can policy.Abilities) {
-	if can.Servers == nil {
-		return
-	}
-	for _, s := range can.Servers() {
+	for _, s := range can.Control().Servers() {
 		if s.State != policy.ServerUp && s.State != policy.ServerLeft {
 			r.fail("replica", fmt.Sprintf("%s is %s: %s", s.URL, s.State, s.Reason), "fix it, or take it out of the job")
 		}

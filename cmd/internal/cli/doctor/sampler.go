@@ -24,8 +24,8 @@ type SamplerReport struct {
 // samplersOf returns the servers of a policy, or else the policy itself if it can score.
 func samplersOf(ctx context.Context, p policy.Policy) []sampler.Server {
 	can := p.Abilities()
-	if can.Samplers != nil {
-		return can.Samplers(ctx)
+	if servers := can.Control().Samplers(ctx); servers != nil {
+		return servers
 	}
 	if can.ScoreTop == nil || can.EncodePrompt == nil {
 		return nil

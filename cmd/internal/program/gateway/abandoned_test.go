@@ -15,6 +15,7 @@ import (
 	"focus/agent"
 	"focus/internal/fault/blame"
 	"focus/internal/host/pausetime"
+	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -31,7 +32,7 @@ type pausedRig struct {
 func inPause(t *testing.T, test func(*testing.T, pausedRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := pausedRig{rig: open(t), clock: new(pausetime.Clock)}
-		r.model.abilities.PausedTime = r.clock.Total
+		backendtest.Override(&r.model.abilities).PausedTime = r.clock.Total
 		r.request = body(user("hi"), r.chat("first", user("hi")), user("go on"))
 		r.waiting = r.start(r.request)
 		r.clock.Begin()

@@ -80,7 +80,7 @@ func newScheduler(m *Model, x *agent.Expansion, life *lifecycle, counts *counter
 
 // pausedTime returns the total of the policy's pauses, or nil.
 func (s *scheduler) pausedTime() func() time.Duration {
-	return pausetime.Of(s.expansion.Replies, s.model.abilities.PausedTime)
+	return pausetime.Of(s.expansion.Replies, s.model.abilities.Control().PausedTime())
 }
 
 // placeOtherRequest implements [timeline]. It is one step under the lock, so a request for another model comes either
