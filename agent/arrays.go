@@ -13,6 +13,9 @@ import (
 // an earlier turn already has for the beginning of the prompt. askForArrays returns that turn, or nil.
 func (x *exchange) askForArrays(sp *rollout.SamplingParams) (earlier *rollout.Turn) {
 	a := x.agent
+	if sp.Temperature == 0 {
+		sp.TopLogprobs = 0 // a greedy fold draws from no distribution
+	}
 	if len(a.cfg.Arrays) == 0 {
 		return nil
 	}
@@ -51,7 +54,11 @@ func tagged(turns iter.Seq[*rollout.Turn], tag rollout.Tag) iter.Seq[*rollout.Tu
 
 // checkArrays returns an error unless the turn has all rows of each per-token array that its request asked for.
 func checkArrays(t *rollout.Turn) error {
-	for _, name := range t.Sampling.Arrays {
+	names := t.Sampling.Arrays
+	if t.Sampling.TopLogprobs > 0 {
+		names = append([]string{rollout.ArrayTopIDs, rollout.ArrayTopLogprobs}, names...)
+	}
+	for _, name := range names {
 		at := t.PrefixLen
 		end := t.Context.Len()
 		if slices.ContainsFunc(t.Arrays, func(a rollout.Array) bool { return a.Name == name && a.Prompt }) {

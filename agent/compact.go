@@ -322,6 +322,7 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 	}
 	if d.Sampling != nil {
 		cfg.Sampling = *d.Sampling
+		cfg.Sampling.TopLogprobs = a.cfg.Sampling.TopLogprobs // a trainer needs them for the notes too
 	}
 	return New(cfg)
 }

@@ -250,7 +250,7 @@ func (a *Agent) fill() {
 		c.tag = rollout.TagTask
 	}
 	if c.Sampling.TopP == 0 && c.Sampling.Temperature == 0 && c.Sampling.TopK == 0 && c.Sampling.MinP == 0 {
-		c.Sampling = rollout.DefaultSampling()
+		c.Sampling.Temperature = 1
 	}
 	c.Sampling.TopP = cmp.Or(c.Sampling.TopP, 1)
 }

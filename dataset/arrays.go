@@ -61,11 +61,13 @@ func (s *Sample) arrayBytes() int {
 	return size
 }
 
-// checkArrays checks that the parts of each per-token array of a row can be joined. For the teacher's logprobs and the
-// sampling mask, it also checks the values.
+// checkArrays checks that the parts of each per-token array of a row can be joined. For the teacher's logprobs, the
+// sampling mask and the top logprobs, it also checks the values.
 func checkArrays(s *Sample, say say) {
+	allJoin := true
 	for _, name := range s.Arrays.Names() {
 		if !checkArrayParts(s, name, say) {
+			allJoin = false
 			continue
 		}
 		switch name {
@@ -79,6 +81,9 @@ func checkArrays(s *Sample, say say) {
 		case rollout.ArraySamplingMask:
 			checkSamplingMask(s, say)
 		}
+	}
+	if allJoin {
+		checkTop(s, say)
 	}
 }
 

@@ -22,6 +22,8 @@ func CheckSampling(sp rollout.SamplingParams) error {
 	wrong(!(sp.TopP > 0 && sp.TopP <= 1), "top-p %v, must be in (0, 1]", sp.TopP)
 	wrong(sp.TopK < 0, "top-k %v, must not be negative", sp.TopK)
 	wrong(!(sp.MinP >= 0 && sp.MinP <= 1), "min-p %v, must be in [0, 1]", sp.MinP)
+	wrong(sp.TopLogprobs < 0, "top logprobs %v, must not be negative", sp.TopLogprobs)
+	wrong(sp.TopLogprobs > 0 && sp.Temperature == 0, "top logprobs %v, must be 0 with greedy sampling", sp.TopLogprobs)
 	for _, id := range sp.StopIDs {
 		wrong(id < 0, "stop id %v, must not be negative", id)
 	}

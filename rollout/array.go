@@ -14,6 +14,11 @@ const (
 	// ArrayRoutedExperts is the array that has, for each id that the model read, the experts that each layer chose. A
 	// row has the shape [layers, top k].
 	ArrayRoutedExperts = "routed_experts"
+	// ArrayTopIDs has, for each sampled id, the most likely ids of the distribution that it was sampled from, best
+	// first. It has -1 where nothing was sampled, and after the last id that top-k, top-p and min-p kept.
+	ArrayTopIDs = "top_ids"
+	// ArrayTopLogprobs has the logprobs of the ids in [ArrayTopIDs], and -Inf for each -1.
+	ArrayTopLogprobs = "top_logprobs"
 	// ArrayTeacherLogprobs has the teacher's logprob of each sampled id.
 	ArrayTeacherLogprobs = "teacher_logprobs"
 	// ArrayTeacherTopIDs has the teacher's k most probable ids in the place of each sampled id, best first.

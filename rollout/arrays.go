@@ -1,8 +1,10 @@
 package rollout
 
 import (
+	"bytes"
 	"encoding/binary"
 	"iter"
+	"math"
 	"slices"
 )
 
@@ -23,8 +25,8 @@ func (as Arrays) Names() []string {
 }
 
 // Whole joins all parts of the named array into one array for a sequence of n ids. The result has n rows,
-// or n-1 if the array covers the prompt. A position without a part has zeros or an empty set. Parts of
-// uint8 are widened if others have uint16.
+// or n-1 if the array covers the prompt. A position without a part has zeros or an empty set, or the
+// fillers of [ArrayTopIDs] and [ArrayTopLogprobs]. Parts of uint8 are widened if others have uint16.
 func (as Arrays) Whole(name string, n int) (Array, bool) {
 	parts := slices.DeleteFunc(slices.Clone(as), func(a Array) bool { return a.Name != name })
 	if len(parts) == 0 {
@@ -45,7 +47,7 @@ func (as Arrays) Whole(name string, n int) (Array, bool) {
 	if out.Ends != nil {
 		return joinSets(out, parts, n), true
 	}
-	out.Data = make([]byte, n*out.rowBytes())
+	out.Data = filled(out, n*out.rowBytes())
 	for _, p := range parts {
 		p = p.Cut(0, n)
 		into := out.Data[min(p.Start, n)*out.rowBytes():]
@@ -58,6 +60,18 @@ func (as Arrays) Whole(name string, n int) (Array, bool) {
 		}
 	}
 	return out, true
+}
+
+// filled returns size bytes of the number that the array has where no part covers it.
+func filled(a Array, size int) []byte {
+	// Zeros would say that id 0 had the probability 1.
+	switch {
+	case a.Name == ArrayTopIDs && a.Type == Int32:
+		return bytes.Repeat(IntArray(a.Name, 0, []int32{-1}).Data, size/4)
+	case a.Name == ArrayTopLogprobs && a.Type == Float32:
+		return bytes.Repeat(FloatArray(a.Name, 0, []float32{float32(math.Inf(-1))}).Data, size/4)
+	}
+	return make([]byte, size)
 }
 
 func joinSets(out Array, parts Arrays, n int) Array {

@@ -35,6 +35,9 @@ type SamplingParams struct {
 	Arrays []string `json:",omitempty"`
 	// ArraysFrom is the first position that needs a row in arrays of the prompt; see [Held].
 	ArraysFrom int `json:",omitempty"`
+	// TopLogprobs asks for the arrays [ArrayTopIDs] and [ArrayTopLogprobs], with so many ids for each sampled id. It
+	// needs a temperature above 0. 0 asks for none.
+	TopLogprobs int `json:",omitempty"`
 }
 
 // AssumedWindow is the room of an open-ended reply, in ids, if the policy does not know its context length.
@@ -112,6 +115,6 @@ type Completion struct {
 	// Started is when the request began. It is zero unless the run has a log of replies,
 	// which keeps the times of the first answer.
 	Started time.Time
-	// Arrays has what [SamplingParams].Arrays asked for.
+	// Arrays has what [SamplingParams].Arrays and TopLogprobs asked for.
 	Arrays Arrays
 }

@@ -22,6 +22,8 @@ type answer struct {
 	completion   int    // number of sampled ids in usage
 	lastLogprob  string // replaces the last logprob if not empty
 	extraLogprob int    // how many more logprobs than ids
+	// tops has, for each sampled id, that id and then its alternatives. It is nil unless they were asked for.
+	tops [][]entry
 
 	memo     float32
 	memoText []byte
@@ -39,6 +41,7 @@ func (a *answer) honest(model string, r *Request) {
 
 // appendCompletion appends the body of a reply of /v1/completions.
 func (s *Server) appendCompletion(b []byte, a *answer) []byte {
+	s.addTops(a)
 	b = a.appendHead(b)
 	b = append(b, `"choices":[{"index":0,"text":"`...)
 	for _, id := range a.reply.Tokens {

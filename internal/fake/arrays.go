@@ -66,14 +66,20 @@ func (s *Server) appendExperts(b []byte, a *answer) []byte {
 // that id and the p mod 4 ids after it. With top-k 1 it has only the id.
 func (s *Server) appendMask(b []byte, a *answer) []byte {
 	b = append(b, '[')
-	for i, id := range a.reply.Tokens {
-		set := []rollout.TokenID{id}
-		for k := 1; k <= (len(a.prompt)+i)%4 && a.req.TopK != 1; k++ {
-			set = append(set, (id+rollout.TokenID(k))%rollout.TokenID(s.config.Vocab))
-		}
-		b = append(appendIDs(b, set, false), ',')
+	for i := range a.reply.Tokens {
+		b = append(appendIDs(b, s.maskOf(a, i), false), ',')
 	}
 	return append(withoutComma(b), ']')
+}
+
+// maskOf returns the set of the sampled id at index i.
+func (s *Server) maskOf(a *answer, i int) []rollout.TokenID {
+	id := a.reply.Tokens[i]
+	set := []rollout.TokenID{id}
+	for k := 1; k <= (len(a.prompt)+i)%4 && a.req.TopK != 1; k++ {
+		set = append(set, (id+rollout.TokenID(k))%rollout.TokenID(s.config.Vocab))
+	}
+	return set
 }
 
 // appendVLLMArrays appends fields of a choice. vLLM sends them in every reply, and masks only on one route.

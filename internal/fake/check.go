@@ -31,6 +31,8 @@ func (s *Server) check(r *Request) *refusal {
 		return &refusal{status: http.StatusInternalServerError, kind: "InternalServerError"} // vLLM loses the message
 	case r.wantsMask && r.TopK < 1:
 		return bad("", "a sampling mask needs top_k")
+	case r.wantsSupport && !r.wantsMask:
+		return bad("", "the mode of the logprobs needs a sampling mask")
 	case r.expertsFrom < 0 || r.expertsFrom > int64(n):
 		return bad("routed_experts_prompt_start", "the start of the routed experts must be between 0 and %d", n)
 	case n == 0:

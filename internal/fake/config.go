@@ -71,6 +71,8 @@ type Config struct {
 	// Masks is like vLLM's --return-sampling-mask, with which a request needs a temperature and top-k.
 	// The masks come with Generate. SGLang needs no flag for them.
 	Masks bool
+	// TopLogprobs makes the server list alternatives for sampled ids. Without it, each id is its only alternative.
+	TopLogprobs bool
 	// Pictures makes the model take pictures, on the routes of Generate and SGLang.
 	Pictures Pictures
 	// Speed above 0 gives the server the cache and the costs of an H100 that runs so many times as fast, in place of

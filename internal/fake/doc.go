@@ -21,7 +21,9 @@
 //  6. Arrays depend on id and position, so a test sees each shift. For the id at position p, the n-th of
 //     the experts of all layers is (31·id + 7·p + n) mod their number. Its sampling mask has the id and the
 //     p mod 4 ids after it, even if top-k is less, as after a tie; with top-k 1 it has only the id. SGLang's
-//     logprob within the mask is half of the other one.
+//     logprob within the mask is half of the other one. With Config.TopLogprobs, the ids after a sampled id share
+//     the probability that it leaves: each gets half of the rest, or an equal part within a mask. An id that is alone
+//     in its mask then has the logprob 0.
 //  7. With [Pictures], the ids and logprobs after a picture depend on its bytes. Pictures that do not fit
 //     their marks get the answer of vLLM 0.32 or SGLang 1.0.1, which is often 200.
 //

@@ -14,6 +14,7 @@ const (
 
 // appendGenerated appends the body of a reply of generatePath.
 func (s *Server) appendGenerated(b []byte, a *answer) []byte {
+	s.addTops(a)
 	b = appendString(append(b, `{"request_id":`...), a.req.name())
 	b = appendString(append(b, `,"model":`...), a.model)
 	b = a.appendUsage(append(b, `,"created":1700000000,"usage":`...))
@@ -44,12 +45,14 @@ func (s *Server) appendGenerated(b []byte, a *answer) []byte {
 		return append(b, `,"logprobs":null}]}`...)
 	}
 	b = append(b, `,"logprobs":{"content":[`...)
+	other := "}," + before + "%d" + between + "%v" + after
 	a.entries(func(e entry) {
 		from := len(b)
 		b = strconv.AppendInt(append(b, before...), int64(e.id), 10)
 		b = append(a.appendValue(append(b, between...), e), after...)
 		sampled := b[from:]
-		b = append(append(append(b, `,"top_logprobs":[`...), sampled...), `}]},`...)
+		b = append(append(b, `,"top_logprobs":[`...), sampled...)
+		b = append(a.appendOthers(b, e.index, other), `}]},`...)
 	})
 	return append(withoutComma(b), `]}}]}`...)
 }

@@ -13,6 +13,8 @@ type entry struct {
 	logprob float32
 	// literal replaces the logprob if not empty.
 	literal string
+	// index is the place of a sampled id in the reply.
+	index int
 }
 
 // entries calls yield for each position with a logprob: first those of the
@@ -38,7 +40,7 @@ func (a *answer) entries(yield func(entry)) {
 	}
 	for i := range n + a.extraLogprob {
 		k := min(i, n-1)
-		e := entry{id: a.reply.Tokens[k], logprob: a.reply.Logprobs[k]}
+		e := entry{id: a.reply.Tokens[k], logprob: a.reply.Logprobs[k], index: k}
 		if k == n-1 {
 			e.literal = a.lastLogprob
 		}
@@ -100,7 +102,7 @@ func (a *answer) appendLogprobs(b []byte) []byte {
 			tops = append(tops, `null,`...)
 		} else {
 			tops = append(append(append(tops, '{'), names[name:]...), ':')
-			tops = append(append(tops, values[value:]...), '}', ',')
+			tops = append(a.appendOthers(append(tops, values[value:]...), e.index, `,"token_id:%d":%v`), '}', ',')
 		}
 		values, names = append(values, ','), append(names, ',')
 	})

@@ -67,6 +67,7 @@ func parseArgs(ctx context.Context, args []string, stdout, stderr io.Writer) (c 
 	fs.IntVar(&c.replicas, "replicas", 1, "number of servers; each prints its URL")
 	fs.StringVar(&c.Generate, "generate", "", "also answer /inference/v1/generate: ids (as vLLM 0.32) or names (as older releases)")
 	fs.BoolVar(&c.SGLang, "sglang", false, "answer /generate, and be taken for SGLang")
+	fs.BoolVar(&c.TopLogprobs, "top-logprobs", false, "list alternatives for sampled ids")
 	fs.BoolVar(&c.Masks, "masks", false, "return sampling masks as vLLM does; it needs --generate")
 	fs.Func("experts", "return routed experts: `LAYERS,PER_TOKEN,COUNT`", func(text string) error {
 		_, err := fmt.Sscanf(text, "%d,%d,%d", &c.Experts.Layers, &c.Experts.PerToken, &c.Experts.Count)

@@ -60,6 +60,10 @@ func (r *Request) parse() error {
 			return s.flag(&r.wantsExperts)
 		case "return_sampling_mask":
 			return s.flag(&r.wantsMask)
+		case "sampling_logprobs_mode":
+			var mode string
+			mode, err = s.text()
+			r.wantsSupport = mode == "support"
 		case "stream":
 			return s.flag(&r.Stream)
 		case "request_id", "rid":

@@ -53,6 +53,8 @@ type Request struct {
 	// expertsFrom is the first position whose experts are wanted. Only SGLang is asked for arrays.
 	expertsFrom             int64
 	wantsExperts, wantsMask bool
+	// wantsSupport asks SGLang for the logprobs of all ids of the mask.
+	wantsSupport bool
 }
 
 // reset clears r and keeps its buffers.

@@ -12,6 +12,7 @@ const sglangPath = "/generate"
 
 // appendSGLang appends the body of a reply of sglangPath.
 func (s *Server) appendSGLang(b []byte, a *answer) []byte {
+	s.addTops(a)
 	ids := a.reply.Tokens
 	b = appendIDs(append(b, `{"text":"","output_ids":`...), ids, false)
 	b = a.appendPrompt(append(b, `,"prompt_token_ids":`...))
@@ -39,8 +40,16 @@ func (s *Server) appendSGLang(b []byte, a *answer) []byte {
 		all = all[len(a.prompt):]
 	}
 	triples(`,"output_token_logprobs":[`, all)
+	if a.tops != nil && !a.req.wantsSupport {
+		b = a.appendTops(append(b, `,"output_top_logprobs":`...), func(b []byte, e entry) []byte { return fmt.Appendf(b, "[%v,%d,null]", e.logprob, e.id) })
+	}
 	if a.req.wantsMask {
-		b = append(s.appendMask(append(b, `,"output_token_sampling_mask":`...), a), `,"output_token_sampling_logprobs":[`...)
+		b = append(s.appendMask(append(b, `,"output_token_sampling_mask":`...), a), `,"output_token_sampling_logprobs":`...)
+	}
+	if a.tops != nil && a.req.wantsSupport {
+		b = a.appendTops(b, func(b []byte, e entry) []byte { return appendFloat(b, e.logprob) })
+	} else if a.req.wantsMask {
+		b = append(b, '[')
 		for _, lp := range a.reply.Logprobs {
 			b = fmt.Appendf(b, "%v,", lp/2)
 		}

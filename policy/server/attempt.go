@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -42,7 +43,7 @@ func (a *attempter) attempt(ctx context.Context, k *rank, req *dialect.Request, 
 			return dialect.Piece{}, err
 		}
 	}
-	if err := s.checkRequest(req); err != nil {
+	if err := cmp.Or(s.checkRequest(req), a.served.checkTop(r, req.Sampling)); err != nil {
 		return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}
 	}
 	w, pr, err := a.versioner.weightsBefore(ctx, r, limit)

@@ -96,24 +96,24 @@ func (pb *prober) servedTokenizer(ctx context.Context) (name, folder string, err
 }
 
 // checkArrays implements [policy.Abilities.CheckArrays]. It asks each working server for a short reply with the arrays
-// that the sampling parameters name, such as routed experts.
+// that the sampling parameters name, such as routed experts, and with their top logprobs.
 func (pb *prober) checkArrays(ctx context.Context, sp rollout.SamplingParams) error {
 	for _, r := range pb.fleet.all() {
 		p := pb.newProbe(r)
 		if p.Engine == "" || !pb.fleet.works(r) {
 			continue
 		}
-		err := cmp.Or(p.checkGivesArrays(sp), p.checkTopK(sp))
+		err := cmp.Or(p.checkGivesArrays(sp), p.checkTopK(sp), pb.served.checkTop(r, sp))
 		if err == nil && p.hosted() {
 			err = p.id.Dialect.Accepts(sp)
 		}
-		if err == nil && len(sp.Arrays) > 0 {
+		if err == nil && (len(sp.Arrays) > 0 || sp.TopLogprobs > 0) {
 			p.prompt = rollout.NewTokens(pb.model.chat().Encode("Count: 1 2 3")...)
 			req := p.greedyRequest(2)
 			req.Sampling = sp
 			err = p.step(ctx, func(ctx context.Context) error {
 				_, err := p.sendShort(ctx, req)
-				return err
+				return p.withTopLimitAdvice(err, sp.TopLogprobs)
 			})
 		}
 		if err != nil {

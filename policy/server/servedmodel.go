@@ -120,10 +120,13 @@ func (sv *servedModel) mode() rollout.LogprobMode {
 
 // modeFor returns the kind of the logprobs that the replica gives with these sampling parameters.
 func (sv *servedModel) modeFor(r *replica, sp rollout.SamplingParams) rollout.LogprobMode {
+	tempers := r.probeResult.Load().id.Dialect.Tempers
 	switch mode := sv.mode(); {
 	case slices.Contains(sp.Arrays, rollout.ArraySamplingMask):
 		return rollout.LogprobsProcessed // a reply with a sampling mask always has processed logprobs
-	case mode == rollout.LogprobsRaw, !r.probeResult.Load().id.Dialect.Tempers:
+	case tempers && sp.TopLogprobs > 0 && sp.Truncates():
+		return rollout.LogprobsProcessed // such a server takes the top logprobs from a sampling mask
+	case mode == rollout.LogprobsRaw, !tempers:
 		return mode
 	case sp.Temperature == 0, sp.TopK == 1, sp.Temperature == 1 && sp.Truncates():
 		// This server applies the temperature but no truncation. Greedy sampling and a temperature of 1 leave

@@ -22,11 +22,11 @@ func (s *sampler) kept(drawn int32) []int32 {
 	return ids
 }
 
-func checkArrays(_ context.Context, sp rollout.SamplingParams) error {
+func (p *Policy) checkArrays(_ context.Context, sp rollout.SamplingParams) error {
 	for _, name := range sp.Arrays {
 		if name != rollout.ArraySamplingMask {
 			return fmt.Errorf("the local engine gives only %s, not %s", rollout.ArraySamplingMask, name)
 		}
 	}
-	return nil
+	return p.checkTop(sp)
 }

@@ -172,7 +172,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.Score = p.Score
 	a.Backend = backend{p: p}
 	a.Close = p.Close
-	a.CheckArrays = checkArrays
+	a.CheckArrays = p.checkArrays
 	a.ScoreTop = p.scoreTop
 	a.Sampled = p.sampled.Load
 	a.Description.Kind, a.Description.Model = "tinylm", p.name
@@ -184,16 +184,21 @@ func (p *Policy) Abilities() policy.Abilities {
 
 // Generate samples one reply.
 func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	if err := p.checkTop(sp); err != nil {
+		return rollout.Completion{}, p.policyError(fmt.Errorf("%w: %w", errRequest, err))
+	}
 	return p.Stream(ctx, prompt, sp, nil)
 }
 
 // Stream is like Generate, and also calls onToken with each id when it is sampled. onToken may be nil, and must not
-// block. If ctx ends, it can still be called after Stream has returned.
-func (p *Policy) Stream(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams, onToken func(id rollout.TokenID, logprob float32)) (rollout.Completion, error) {
+// block. If ctx ends, it can still be called after Stream has returned. As with vLLM, the top logprobs are raw if
+// the other logprobs are.
+func (p *Policy) Stream(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams, onToken func(id rollout.TokenID, logprob float32, topIDs []rollout.TokenID, topLogprobs []float32)) (rollout.Completion, error) {
 	began := time.Now()
-	mode, named, masks := processedLogprobs, rollout.LogprobsProcessed, slices.Contains(sp.Arrays, rollout.ArraySamplingMask)
-	if p.mode == rollout.LogprobsRaw && !masks {
-		mode, named = rawLogprobs, p.mode
+	masks := slices.Contains(sp.Arrays, rollout.ArraySamplingMask)
+	mode, named := processedLogprobs, p.modeFor(sp)
+	if named == rollout.LogprobsRaw {
+		mode = rawLogprobs
 	}
 	if sp.MaxTokens < 1 || !(sp.TopP > 0) || sp.TopK < 0 { // these are missing fields; the engine would take them as defaults
 		return rollout.Completion{}, p.policyError(fmt.Errorf("%w: max tokens %d, top_p %g, top_k %d", errRequest, sp.MaxTokens, sp.TopP, sp.TopK))
@@ -201,7 +206,7 @@ func (p *Policy) Stream(ctx context.Context, prompt policy.Prompt, sp rollout.Sa
 	w := p.use()
 	defer w.requests.Done()
 	res, err := w.engine.do(ctx, request{
-		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks, ends: p.endsAt(sp.StopStrings), maxRepeated: sp.MaxRepeated,
+		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks, Top: sp.TopLogprobs, ends: p.endsAt(sp.StopStrings), maxRepeated: sp.MaxRepeated,
 		Sampling: sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
 		sampled:  &p.sampled, onToken: onToken,
 	})
@@ -211,6 +216,9 @@ func (p *Policy) Stream(ctx context.Context, prompt policy.Prompt, sp rollout.Sa
 	var arrays rollout.Arrays
 	if masks {
 		arrays = append(arrays, rollout.SetArray(rollout.ArraySamplingMask, prompt.Tokens.Len(), res.Masks))
+	}
+	if sp.TopLogprobs > 0 {
+		arrays = append(arrays, res.Top.Arrays(prompt.Tokens.Len())...)
 	}
 	return rollout.Completion{
 		Tokens: res.IDs, Logprobs: res.Logprobs, Arrays: arrays, LogprobMode: named, Finish: rollout.Finish(res.Finish), Matched: res.Matched,

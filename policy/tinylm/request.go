@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"sync/atomic"
+
+	"focus/internal/turn/logprobs"
 )
 
 // request asks an Engine to continue ids, to score them, or both.
@@ -15,6 +17,7 @@ type request struct {
 	Stop      []int32     // ids that end the reply; the one that matched is part of it
 	Mode      logprobMode // which logprobs the result has
 	Masks     bool        // also return the set of ids that each id was drawn from; needs the mode processedLogprobs
+	Top       int         // also return so many of the most likely ids with each sampled id
 	Score     bool        // also return the raw logprob of every prompt id
 	top, from int         // with Score: how many of the most likely ids to return, and the first position that is scored
 
@@ -25,7 +28,7 @@ type request struct {
 	// sampled counts each id when it is drawn. It may be nil.
 	sampled *atomic.Int64
 	// onToken gets each id when it is drawn. It may be nil.
-	onToken func(id int32, logprob float32)
+	onToken func(id int32, logprob float32, topIDs []int32, topLogprobs []float32)
 }
 
 // finish says why a reply ended.
@@ -45,7 +48,8 @@ type result struct {
 	Scores      []float32 // with request.Score: the raw logprob of each prompt id; NaN for the first
 	topIDs      []int32
 	topLogprobs []float32
-	Masks       [][]int32 // with request.Masks: one set for each of IDs
+	Masks       [][]int32    // with request.Masks: one set for each of IDs
+	Top         logprobs.Top // with request.Top: one row for each of IDs
 	Finish      finish
 	Matched     int32 // the stop id that was sampled; -1 with finishLength
 	Cached      int   // prompt positions that were in the prefix cache

@@ -30,16 +30,22 @@ func (q *sequence) addTop(logits []float32) {
 	if k == 0 {
 		return
 	}
-	best := make([]int32, 0, k+1)
-	for id, logit := range logits {
-		if len(best) < k || logit > logits[best[k-1]] {
-			best = slices.Insert(best, sort.Search(len(best), func(i int) bool { return logits[best[i]] < logit }), int32(id))
-			best = best[:min(len(best), k)]
-		}
-	}
+	best := mostLikely(logits, k, func(int) bool { return true })
 	first := q.sampler.logprob(logits, best[0])
 	for _, id := range best {
 		q.result.topIDs = append(q.result.topIDs, id)
 		q.result.topLogprobs = append(q.result.topLogprobs, first+(logits[id]-logits[best[0]]))
 	}
+}
+
+// mostLikely returns the k allowed ids with the highest logits, best first.
+func mostLikely(logits []float32, k int, isAllowed func(id int) bool) []int32 {
+	var best []int32
+	for id, logit := range logits {
+		if (len(best) < k || logit > logits[best[k-1]]) && isAllowed(id) {
+			best = slices.Insert(best, sort.Search(len(best), func(i int) bool { return logits[best[i]] < logit }), int32(id))
+			best = best[:min(len(best), k)]
+		}
+	}
+	return best
 }

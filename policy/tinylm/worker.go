@@ -179,8 +179,13 @@ func (q *sequence) take(logits []float32) {
 	if q.req.sampled != nil {
 		q.req.sampled.Add(1)
 	}
+	if q.req.Top > 0 {
+		q.result.Top.K = q.req.Top
+		q.result.Top.Add(q.sampler.top(logits, q.req.Top))
+	}
 	if q.req.onToken != nil {
-		q.req.onToken(id, lp)
+		top := q.result.Top.Row(len(q.result.IDs) - 1)
+		q.req.onToken(id, lp, top.Kept(), top.Logprobs[:len(top.Kept())])
 	}
 	if q.req.Masks {
 		q.result.Masks = append(q.result.Masks, q.sampler.kept(id))

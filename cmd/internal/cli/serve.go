@@ -32,6 +32,7 @@ func serveCommand() *cobra.Command {
 	var seqs, queue int
 	var allowWeights bool
 	var perToken time.Duration
+	var maxLogprobs int
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Serve the embedded model as a vLLM server does",
@@ -73,6 +74,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 			}
 			config := serveConfig(p, tok, name, seqs, queue)
 			config.PerToken = perToken
+			config.MaxAlternatives = maxLogprobs
 			if at, ok := ln.Addr().(*net.TCPAddr); !allowWeights && (!ok || !at.IP.IsLoopback()) {
 				config.LoadWeights = nil
 			}
@@ -98,6 +100,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 	c.Flags().StringVar(&model, "model", "", "a `checkpoint` or LoRA adapter of Llama, Qwen3 or dense Granite, instead of the embedded model: its folder, or its name, such as Qwen/Qwen3-0.6B")
 	c.Flags().StringVar(&name, "name", "tinylm", "the model `name` that clients use")
 	c.Flags().StringVar(&mode, "logprobs-mode", "raw", "logprobs before (raw) or after (processed) temperature and truncation, as in vLLM")
+	c.Flags().IntVar(&maxLogprobs, "max-logprobs", 20, "the most top logprobs that a request may ask for with each sampled token, as in vLLM")
 	c.Flags().IntVar(&seqs, "max-seqs", 0, "sequences that run at the same time (default 64)")
 	c.Flags().IntVar(&queue, "max-queue", 0, "sequences that can wait; more are refused (default 1024)")
 	c.Flags().DurationVar(&perToken, "per-token", 0, "time that each sampled id takes at least, such as 20ms, so that a reply can span an update of the weights")
@@ -126,16 +129,21 @@ type tinyBackend struct{ *tinylm.Policy }
 // Generate samples one sequence. The stop ids of the request already include those of
 // the model.
 func (b tinyBackend) Generate(ctx context.Context, r serve.Request) (serve.Reply, error) {
-	onToken := func(id rollout.TokenID, logprob float32) { r.OnToken(serve.Token{ID: id, Logprob: logprob}) }
+	var tokens []serve.Token
+	onToken := func(id rollout.TokenID, logprob float32, topIDs []rollout.TokenID, topLogprobs []float32) {
+		t := serve.Token{ID: id, Logprob: logprob}
+		for i, other := range topIDs {
+			t.Top = append(t.Top, serve.Alternative{ID: other, Logprob: topLogprobs[i]})
+		}
+		tokens = append(tokens, t)
+		r.OnToken(t)
+	}
+	r.Sampling.TopLogprobs = r.Alternatives
 	c, err := b.Stream(ctx, policy.Prompt{Tokens: rollout.NewTokens(r.Prompt...)}, r.Sampling, onToken)
 	if err != nil {
 		return serve.Reply{}, err
 	}
-	out := serve.Reply{Tokens: make([]serve.Token, len(c.Tokens)), Finish: c.Finish, Cached: c.CachedTokens}
-	for i, id := range c.Tokens {
-		out.Tokens[i] = serve.Token{ID: id, Logprob: c.Logprobs[i]}
-	}
-	return out, nil
+	return serve.Reply{Tokens: tokens, Finish: c.Finish, Cached: c.CachedTokens}, nil
 }
 
 // tinyTokenizer lets the server read and write text.

@@ -99,6 +99,10 @@ type Sampling struct {
 	// MinP leaves out tokens that are less likely than this number times the probability
 	// of the most likely token. Default 0: all tokens.
 	MinP float64 `yaml:"min_p"`
+	// TopLogprobs records so many of the most likely tokens of each draw, in the arrays top_ids and top_logprobs.
+	// Score centering needs them. With a temperature other than 1, top-p, top-k or min-p, vLLM needs
+	// --logprobs-mode processed_logprobs. With top-p or min-p, SGLang needs top_k. Default 0: none.
+	TopLogprobs int `yaml:"top_logprobs,omitempty"`
 }
 
 // Run sets how many rollouts play at the same time, and what happens when one fails.

@@ -50,6 +50,7 @@ var Counterparts = []Counterpart{
 	{"top_p rollout_top_p", "sampling.top_p", ""},
 	{"top_k rollout_top_k", "sampling.top_k", ""},
 	{"min_p", "sampling.min_p", ""},
+	{"top_logprobs top_logprobs_num rollout_top_logprobs_num", "sampling.top_logprobs", ""},
 	{"sampling_params sampling_args generation_kwargs generation_config", "sampling", ""},
 	{"do_sample greedy", "", "for greedy decoding, write `sampling: {temperature: 0}`"},
 	{"repetition_penalty presence_penalty frequency_penalty logit_bias", "", "a job has no penalties: it samples with temperature, top_p, top_k and min_p"},

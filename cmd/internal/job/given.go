@@ -105,6 +105,7 @@ func (s *Sampling) takeFrom(sp rollout.SamplingParams) {
 	}
 	takeIfSet(&s.TopK, sp.TopK)
 	takeIfSet(&s.MinP, sp.MinP)
+	takeIfSet(&s.TopLogprobs, sp.TopLogprobs)
 }
 
 func takeIfSet[T any](key *T, value T) {

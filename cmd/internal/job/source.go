@@ -84,7 +84,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	}
 	points, errPoints := p.branchPoints(l.Algorithm.Strategy, manager)
 	s.agent = agent.Config{
-		Env: s.Env, Context: manager, Sampling: c.Sampling.params(), Arrays: c.arrays(), Seed: c.Seed,
+		Env: s.Env, Context: manager, Sampling: c.Sampling.paramsWithTop(), Arrays: c.arrays(), Seed: c.Seed,
 		BranchPoints:  points,
 		UniqueCallIDs: true, ForceFolds: l.Plan.ForcesFolds, EnvIgnoresSegments: KindOf(&r.Envs, c.Env).Needs != nil,
 	}

@@ -48,7 +48,7 @@ func (ts *teachers) warnOfFormat(key string, student, other teacher.Model) {
 // the policy's at another temperature. Otherwise the result is empty.
 func (ts *teachers) temperatureWarning() string {
 	c := ts.plan.Config
-	raw := ts.student.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask)
+	raw := ts.student.Can.Description.LogprobMode == string(rollout.LogprobsRaw) && !slices.Contains(c.arrays(), rollout.ArraySamplingMask) && c.Sampling.TopLogprobs == 0
 	if temperature := c.Sampling.params().Temperature; ts.distill.Weight != 0 && temperature != 1 && !raw {
 		return fmt.Sprintf("`credit: distill` compares the teacher's logprobs at temperature 1 with the policy's at %v, so even a teacher with the same weights would change the policy. Set %s",
 			temperature, ts.plan.worded("`sampling.temperature: 1`"))

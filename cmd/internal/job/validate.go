@@ -45,7 +45,7 @@ func (c Config) Validate() error {
 	}
 	var limits agent.Config
 	c.Agent.copyTo(&limits)
-	errs = append(errs, wiring.CheckLimits(limits), wiring.CheckSampling(c.Sampling.params()))
+	errs = append(errs, wiring.CheckLimits(limits), wiring.CheckSampling(c.Sampling.paramsWithTop()))
 	return errors.Join(errs...)
 }
 

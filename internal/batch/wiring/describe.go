@@ -18,6 +18,7 @@ const GoKind = "go"
 func (p Parts) Describe() map[string]any {
 	a, s := p.Agent, p.Agent.Sampling
 	keys := map[string]any{"seed": a.Seed, "arrays": a.Arrays, "sampling.top_p": s.TopP, "sampling.top_k": s.TopK, "sampling.min_p": s.MinP}
+	keys["sampling.top_logprobs"] = s.TopLogprobs
 	for key, value := range agentKeys(a) {
 		keys[key.name] = value.Interface()
 		if duration, ok := value.Interface().(time.Duration); ok && duration != 0 {

@@ -61,11 +61,12 @@ func (p Parts) Validate() error {
 		refuse(r.Name == "" || r.Score == nil, fmt.Sprintf("Rewards[%d]: needs Name and Score; reward.Func makes a reward of a function", i))
 		refuse(isTaken, fmt.Sprintf("Rewards[%d]: an earlier reward has the name %q too; set its Name", i, r.Name))
 	}
-	if SetsSampling(a.Sampling) {
-		sp := a.Sampling
-		sp.TopP = cmp.Or(sp.TopP, 1)
-		errs = append(errs, CheckSampling(sp))
+	sp := a.Sampling
+	if !SetsSampling(sp) {
+		sp.Temperature = 1
 	}
+	sp.TopP = cmp.Or(sp.TopP, 1)
+	errs = append(errs, CheckSampling(sp))
 	if p.Search != nil {
 		errs = append(errs, Under("search", p.Search.Validate()))
 	}

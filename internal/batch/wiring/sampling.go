@@ -15,6 +15,9 @@ func SetsSampling(sp rollout.SamplingParams) bool {
 	return sp.Temperature != 0 || sp.TopP != 0 || sp.TopK != 0 || sp.MinP != 0
 }
 
+// maxTopLogprobs is the size of SGLang's largest sampling mask. A token then takes 32 KiB.
+const maxTopLogprobs = 4096
+
 // CheckSampling reports the parameters that are out of range. The comparisons are negated so that they refuse NaN too.
 func CheckSampling(p rollout.SamplingParams) error {
 	var errs []error
@@ -33,6 +36,12 @@ func CheckSampling(p rollout.SamplingParams) error {
 	if !(p.MinP >= 0 && p.MinP <= 1) {
 		errs = append(errs, fmt.Errorf("sampling.min_p: %v must be from 0 to 1", p.MinP))
 	}
+	if p.TopLogprobs < 0 || p.TopLogprobs > maxTopLogprobs {
+		errs = append(errs, fmt.Errorf("sampling.top_logprobs: %d must be from 0 to %d", p.TopLogprobs, maxTopLogprobs))
+	}
+	if p.TopLogprobs > 0 && p.Temperature == 0 {
+		errs = append(errs, errors.New("sampling.top_logprobs: greedy sampling draws from no distribution: remove the key, or set a temperature above 0"))
+	}
 	return errors.Join(errs...)
 }
 
@@ -49,9 +58,11 @@ func Arrays(names []string, sp rollout.SamplingParams) []string {
 // may still refuse some sampling parameters.
 func CheckArrays(ctx context.Context, can policy.Abilities, sp rollout.SamplingParams) error {
 	switch {
+	case slices.Contains(sp.Arrays, rollout.ArrayTopIDs) || slices.Contains(sp.Arrays, rollout.ArrayTopLogprobs):
+		return errors.New("top_ids and top_logprobs need a size: leave them out here, and set sampling.top_logprobs")
 	case can.CheckArrays != nil:
 		return can.CheckArrays(ctx, sp)
-	case len(sp.Arrays) > 0:
+	case len(sp.Arrays) > 0 || sp.TopLogprobs > 0:
 		return fmt.Errorf("the policy %s gives none: remove the key, or use policy: {kind: server}", can.Description.Kind)
 	}
 	return nil

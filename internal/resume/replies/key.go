@@ -59,6 +59,10 @@ func describeRequest(prompt rollout.Tokens, sp rollout.SamplingParams) (b []byte
 		wrap('R')
 		b = binary.LittleEndian.AppendUint64(b, uint64(sp.MaxRepeated))
 	}
+	if sp.TopLogprobs > 0 {
+		wrap('T')
+		b = binary.LittleEndian.AppendUint64(b, uint64(sp.TopLogprobs))
+	}
 	return b, limitAt
 }
 

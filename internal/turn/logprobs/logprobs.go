@@ -1,4 +1,5 @@
 // Package logprobs has what the users of a model's scores share: the check of an answer, and the error of a request.
+// It also builds and checks the top logprobs of sampled tokens.
 package logprobs
 
 import (

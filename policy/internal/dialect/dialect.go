@@ -57,6 +57,8 @@ type Dialect struct {
 	// Tempers says that the server's processed logprobs include the temperature, but not the effect of top-k, top-p or
 	// min-p.
 	Tempers bool
+	// ProcessedAdvice tells the user how to make the server return the logprobs that it samples from.
+	ProcessedAdvice string
 	// AlwaysSeeded says that every request must have a seed. Such servers use the same sampler with and without one, so
 	// leaving it out would gain nothing.
 	AlwaysSeeded bool
@@ -79,6 +81,8 @@ type Dialect struct {
 	top func(body []byte) (map[string]float64, error)
 	// scoredTop reads the most probable ids at each position of the prompt, from the reply to a request with Score.
 	scoredTop func(body []byte) ([]alternatives, error)
+	// sampledTop reads the most probable ids at each position of a reply.
+	sampledTop readTop
 	// describe asks the server for the parts of its [Identity] that /v1/models does not give.
 	describe func(context.Context, *Conn, *Identity)
 	// arrays has a reader for each optional array, such as the routed experts, that servers of this dialect can return.
@@ -141,11 +145,12 @@ func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) 
 	}
 	if err == nil && len(part.IDs) > 0 {
 		r.experts = out.experts
-		err = d.readArrays(r, o, &part)
+		err = cmp.Or(d.readArrays(r, o, &part), d.addSampledTop(r, o, &part))
 	}
 	// The struct r is recycled, and must not keep these large values alive until its next use.
 	r.experts = decodedExperts{}
 	r.scores = nil
+	r.tops = nil
 	r.sets = nil
 	r.setLogprobs = nil
 	return part, c.BadReply(err)

@@ -24,6 +24,9 @@ func vllmMask(r *reply, o *Request, p *Piece) error {
 // sglangMask reads the sampling mask from a reply of SGLang. It also replaces the logprobs, which SGLang computes
 // before top-k and top-p, with logprobs that are normalised within each set of the mask.
 func sglangMask(r *reply, o *Request, p *Piece) error {
+	if r.sets != nil && o.needsMaskLogprobs() {
+		return addMask(r.sets, o, p) // addSampledTop replaces the logprobs
+	}
 	var logprobs []float32
 	if r.sets == nil || json.Unmarshal(r.setLogprobs, &logprobs) != nil {
 		return errors.New("the reply has no sampling mask: use SGLang 1.0 or newer, which has return_sampling_mask")

@@ -25,6 +25,8 @@ type reply struct {
 	scores                      []byte // the JSON of the prompt's logprobs, if the server sends them as a separate list
 	scoredFrom                  int    // the position in the prompt of the first logprob in scores
 	experts                     decodedExperts
+	// tops is the JSON of the list that has the most likely ids of each position.
+	tops []byte
 	// sets and setLogprobs are the JSON of the sampling mask and of the logprobs that belong to it.
 	sets, setLogprobs []byte
 	// These are the token counts in the reply's field usage. A missing count is -1.

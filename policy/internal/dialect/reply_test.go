@@ -27,6 +27,7 @@ func TestParseReply(t *testing.T) {
 		choices: 1, ids: []rollout.TokenID{17, 151645}, prompt: []rollout.TokenID{1, 2, 3}, names: []rollout.TokenID{17, 151645},
 		hasIDs: true, hasPrompt: true, hasNames: true, logprobs: []float32{-0.25, -1.4999999e-05}, hasLogprobs: true,
 		finish: "stop", stop: stopByID, stopID: 151645, promptTokens: 3, completionTokens: 2, cached: 2,
+		tops: []byte(`[{"token_id:17":-0.25},{"token_id:151645":-1.5e-05}]`),
 	}, r)
 
 	// The next reply must not contain fields of this one.

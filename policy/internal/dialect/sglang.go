@@ -24,6 +24,7 @@ func SGLang() *Dialect {
 		Agrees: tokenizes, Weights: sglangWeights, Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true, DropPictures: sglangDropPictures,
 		arrays:     map[string]readArray{rollout.ArraySamplingMask: sglangMask, rollout.ArrayRoutedExperts: readExperts},
 		experts:    sglangExperts,
+		sampledTop: sglangSampledTop, ProcessedAdvice: "start SGLang without SGLANG_RETURN_ORIGINAL_LOGPROB",
 		AbortPaths: []string{"/abort_request"}, AbortBody: func(id string) any { return map[string]string{"rid": rid(id)} },
 	}
 }
@@ -37,11 +38,16 @@ func encodeSGLang(b []byte, o *Request) []byte {
 	b = appendStops(appendSampling(appendInt(b, `,"sampling_params":{"max_new_tokens":`, o.Max), o), o)
 	b = appendInt(b, `,"repetition_penalty":1,"top_k":`, cmp.Or(o.Sampling.TopK, -1))
 	b = appendSeed(b, `,"sampling_seed":`, o)
-	b = appendInt(b, `},"stream":false,"return_logprob":true,"top_logprobs_num":`, o.Top)
+	b = append(b, `},"stream":false,"return_logprob":true`...)
+	if o.needsMaskLogprobs() {
+		b = append(b, `,"sampling_logprobs_mode":"support"`...)
+	} else {
+		b = appendInt(b, `,"top_logprobs_num":`, o.alternatives())
+	}
 	if o.Score {
 		b = appendInt(b, `,"logprob_start_len":`, o.ScoreFrom)
 	}
-	if o.Wants(rollout.ArraySamplingMask) {
+	if o.Wants(rollout.ArraySamplingMask) || o.needsMaskLogprobs() {
 		b = append(b, `,"return_sampling_mask":true`...)
 	}
 	if o.Wants(rollout.ArrayRoutedExperts) {

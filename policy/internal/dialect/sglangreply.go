@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"strconv"
+
+	"focus/internal/turn/logprobs"
 )
 
 // sglangField reads one top-level field of a reply of SGLang. It skips output_ids: the logprobs have the ids too, and
@@ -33,6 +35,8 @@ func (r *reply) meta(s *scan, key []byte) {
 		start := s.i
 		s.skip()
 		r.scores = s.b[start:s.i]
+	case "output_top_logprobs":
+		r.tops = s.raw()
 	case "output_token_sampling_mask":
 		r.sets = s.raw()
 	case "output_token_sampling_logprobs":
@@ -69,14 +73,22 @@ func (r *reply) triples(s *scan) {
 	r.hasLogprobs = true
 	s.items(func() {
 		r.tripleRun(s)
-		s.take('[', "a logprob with its id")
-		r.logprobs = append(r.logprobs, s.float())
-		s.take(',', "a comma")
-		r.names = append(r.names, s.id())
-		for first := false; s.next(&first, ']'); {
-			s.skip()
-		}
+		c := s.triple()
+		r.logprobs = append(r.logprobs, c.Logprob)
+		r.names = append(r.names, c.ID)
 	})
+}
+
+// triple reads one [logprob, id, text].
+func (s *scan) triple() (c logprobs.Candidate) {
+	s.take('[', "a logprob with its id")
+	c.Logprob = s.float()
+	s.take(',', "a comma")
+	c.ID = s.id()
+	for first := false; s.next(&first, ']'); {
+		s.skip()
+	}
+	return c
 }
 
 // completeSGLang reads the logprobs of the prompt, if the request asked for them.

@@ -21,6 +21,7 @@ func VLLM() *Dialect {
 		Name: "vllm", Engine: "vLLM", Scores: true, Continues: true, MaxStops: vllmMaxStops,
 		path: "/v1/completions", encode: encodeCompletion, field: vllmField, top: vllmTop, scoredTop: vllmScoredTop, describe: describeVLLM,
 		Accepts: vllmAccepts, Agrees: tokenizes, Weights: weightsAt("/weight_info"), Relabel: vllmRelabel, Paused: vllmPaused,
+		sampledTop: vllmSampledTop, ProcessedAdvice: "start vLLM with --logprobs-mode processed_logprobs",
 		Load:       vllmMetrics().read,
 		arrays:     map[string]readArray{rollout.ArrayRoutedExperts: readExperts},
 		experts:    vllmExperts,
@@ -39,6 +40,7 @@ func VLLMGenerate() *Dialect {
 	d.pictures = vllmPictures
 	d.complete = completeGenerate
 	d.scoredTop = generateScoredTop
+	d.sampledTop = generateSampledTop
 	d.helper = VLLM()
 	d.setVLLMAborts("generate-tokens-%s")
 	d.arrays[rollout.ArraySamplingMask] = vllmMask
@@ -80,7 +82,7 @@ func appendVLLMSampling(b []byte, o *Request) []byte {
 		b = appendInt(b, `,"routed_experts_prompt_start":`, o.Sampling.ArraysFrom)
 	}
 	b = appendSeed(b, `,"seed":`, o)
-	return appendInt(b, `,"logprobs":`, o.Top)
+	return appendInt(b, `,"logprobs":`, o.alternatives())
 }
 
 func closeVLLM(b []byte, o *Request) []byte {

@@ -61,7 +61,11 @@ func (r *reply) logprobList(s *scan) {
 				r.name(s.str())
 			})
 		case "content":
+			start := s.i
 			r.entries(s, "token_id")
+			r.tops = s.b[start:s.i]
+		case "top_logprobs":
+			r.tops = s.raw()
 		case "token_logprobs":
 			r.logprobs, r.hasLogprobs = r.logprobs[:0], true
 			s.items(func() { r.logprobs = append(r.logprobs, s.float()) })
