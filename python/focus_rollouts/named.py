@@ -48,7 +48,7 @@ class Sets:
 def arrays(row: Row) -> dict[str, Any]:
     """Returns the named arrays of a training sequence, each as a NumPy array or as `Sets`. Entry i is about token i.
 
-    Where nothing was sampled, an entry has zeros or an empty set. Only `routed_experts` also covers the prompt and the observations. It lacks the last token.
+    Where nothing was sampled, an entry has zeros or an empty set, but `top_ids` has -1 and `top_logprobs` has minus infinity. Only `routed_experts` also covers the prompt and the observations. It lacks the last token.
     """
     found = {entry["name"]: _decoded(entry) for entry in row.get("arrays") or ()}
     if row.get("teacher_logprobs") is not None:

@@ -48,6 +48,20 @@ class ArraysTest(unittest.TestCase):
             routed.assert_experts(row["token_ids"], arrays(row)["routed_experts"])
             routed.assert_sets(row["token_ids"], row["sampled_mask"], arrays(row)["sampling_mask"])
 
+    def test_top_logprobs_in_rows_batches_and_packs(self):
+        path = self.job(*routed.VLLM, "--top-logprobs", search="tree-grpo", sampling={"top_k": 3, "top_logprobs": 4})
+        with Job(path, out=self.dir / "run") as job:
+            batch = job.batch(2)
+        rows = batch.rows()
+        for row, ids, logprobs in zip(rows, batch.arrays("top_ids"), batch.arrays("top_logprobs"), strict=True):
+            numpy.testing.assert_array_equal(arrays(row)["top_ids"], ids)
+            numpy.testing.assert_array_equal(numpy.isneginf(logprobs), ids == -1)
+            masks = [kept.tolist() for kept in arrays(row)["sampling_mask"]]
+            self.assertEqual([sorted(one[one >= 0].tolist()) for one in ids], masks)
+        for one in (*pack(rows), *pack(rows, 1)):
+            is_target = one.arrays["top_ids"] == one.targets[:, None]
+            numpy.testing.assert_array_equal(one.arrays["top_logprobs"][is_target], one.old_logprobs)
+
     def test_a_batch_of_trees_and_its_packs(self):
         with Job(self.job(*routed.VLLM, search="tree-grpo"), out=self.dir / "run") as job:
             batch = job.batch(2)

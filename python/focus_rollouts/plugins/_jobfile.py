@@ -219,8 +219,8 @@ class JobFile:
         sized = not self.tree or self._facts["begins_with_group"] and "size" not in search
         group = {"search.kind": search.get("kind", "group"), "search.size": how.size} if sized else {}
         keys = self._playing(how)
-        if self.top_logprobs:
-            keys["sampling"]["top_logprobs"] = self.top_logprobs
+        if top := self.top_logprobs or self.value("sampling.top_logprobs"):
+            keys["sampling"]["top_logprobs"] = top
         return keys | self._credit | ({"arrays": self.arrays} if self.arrays else {}) | group
 
     def evaluation(self, how: Sampling) -> dict[str, Any]:

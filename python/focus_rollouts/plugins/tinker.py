@@ -56,7 +56,7 @@ class TinkerPolicy(ServedPolicy):
             batch = job.batch(groups=8)
             trainer.forward_backward(policy.data(batch), "importance_sampling")
 
-    A job with `sampling.min_p`, `arrays` or images is refused. A rejected key, a spent budget or an expired checkpoint raises `JobError`.
+    A job with `sampling.min_p`, `sampling.top_logprobs`, `arrays` or images is refused. A rejected key, a spent budget or an expired checkpoint raises `JobError`.
     Each open `Job` needs a policy of its own, because an update changes the weights of only one job.
 
     client: The result of `create_sampling_client(model_path=…)`. Rows have that path as their version.

@@ -14,7 +14,7 @@ import sighted
 import test_trl_pictures
 import torch
 from datasets import Dataset
-from focus_rollouts import JobError, RunError, old_logprobs
+from focus_rollouts import JobError, RunError, arrays, old_logprobs
 from focus_rollouts._running import _caller
 from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._trl.sampler import sampler_problems, samples_itself
@@ -76,6 +76,21 @@ class SamplerTest(PluginTest):
         self.assertRegex(doctor, r"logprobs +processed")
         self.assertIn("kind: server", doctor)
         self.assertRegex(suite, r"PASS: TestLive/.*/score_agrees")
+
+    def test_top_logprobs_are_those_of_the_model(self):
+        args = config(self.dir, learning_rate=0, temperature=1.5)
+        trainer = trainer_of(args, job=self.job, set=["sampling.top_logprobs=3"])
+        trainer.train()
+        rows = self.rows()
+        self.assertTrue(rows)
+        for row in rows:
+            at = torch.tensor(row["sampled_mask"]).nonzero()[:, 0]
+            logits = trainer.model(torch.tensor([row["token_ids"]])).logits[0, at - 1].detach()
+            want = (logits / 1.5).log_softmax(-1).topk(3)
+            self.assertEqual(arrays(row)["top_ids"][at.tolist()].tolist(), want.indices.tolist())
+            torch.testing.assert_close(
+                torch.tensor(arrays(row)["top_logprobs"][at.tolist()]), want.values, rtol=0, atol=1e-4
+            )
 
     def test_a_resumed_script_samples_with_new_noise(self):
         def keep(completion_ids, **_):

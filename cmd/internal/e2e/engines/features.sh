@@ -27,16 +27,26 @@ check "sglang: the chat route" chat sglang "$sglang"
 
 masked() { # masked NAME POLICY
 	"$focus" run examples/quickstart.yaml --out "$work/$1" --quiet --set tasks.count=2 --set search.size=2 --set "policy=$2" \
-		--set 'sampling={temperature: 1.8, top_k: 8, top_p: 0.95}' --set 'arrays=[sampling_mask]'
+		--set 'sampling={temperature: 1.8, top_k: 8, top_p: 0.95, top_logprobs: 8}' --set 'arrays=[sampling_mask]'
 }
 check "sglang: sampling masks" masked masks-sglang "{kind: server, url: '$sglang'}"
 check "the embedded engine: sampling masks" masked masks-embedded "{kind: tinylm}"
+
+top() { # top NAME TEMPERATURE POLICY
+	"$focus" run examples/quickstart.yaml --out "$work/$1" --quiet --set tasks.count=2 --set search.size=2 --set "policy=$3" \
+		--set "sampling={temperature: $2, top_logprobs: 8}"
+}
+check "sglang: top logprobs" top top-sglang 1.8 "{kind: server, url: '$sglang'}"
+check "vllm: top logprobs" top top-vllm 1 "{kind: server, url: '$vllm', dialect: vllm}"
+check "vllm-generate: top logprobs" top top-vllm-generate 1 "{kind: server, url: '$vllm', dialect: vllm-generate}"
 
 # On the CPU, vLLM with --enable-lora dies if it scores a prompt beside another request.
 teaches vllm "kind: server, url: '$vllm', connections: 1"
 teaches sglang "kind: server, url: '$sglang'"
 teaches embedded "kind: tinylm"
 check "the masks are those of the logits" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/masks.py "$model" "$work"/masks-{sglang,embedded}
+check "the top logprobs are those of the logits" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/top.py "$model" \
+	"$work"/masks-{sglang,embedded} "$work"/top-{sglang,vllm,vllm-generate}
 check "transformers confirms the teachers" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/teacher.py <"$work/taught"
 
 adapted=$(address) && start adapted serve_llama "${adapted##*:}" --lora "$work/mine.gguf"

@@ -32,12 +32,12 @@ func overServer(url string) []string {
 }
 
 // served runs `focus serve` until the test ends, and returns its address.
-func served(t *testing.T) string {
+func served(t *testing.T, flags ...string) string {
 	t.Helper()
 	printed, stderr := io.Pipe()
 	code := make(chan int)
 	go func() {
-		code <- cmd.Run(t.Context(), cmd.Builtin(), []string{"serve", "--addr", "127.0.0.1:0"}, io.Discard, stderr)
+		code <- cmd.Run(t.Context(), cmd.Builtin(), append([]string{"serve", "--addr", "127.0.0.1:0"}, flags...), io.Discard, stderr)
 	}()
 	t.Cleanup(func() { require.Equal(t, cmd.ExitDone, <-code) })
 	line, err := bufio.NewReader(printed).ReadString('\n')

@@ -4,6 +4,7 @@ import hashlib
 import json
 import math
 import re
+import struct
 from collections import Counter
 
 import jobs
@@ -115,11 +116,26 @@ def check_row(found: Findings, job: Job, row: Json) -> None:
     )
     found.need("window", len(row["token_ids"]) <= job.window)
     found.need("hint is shown", jobs.HINT not in text)
+    if "sampling" in job.keys:
+        check_top(found, row)
     if job.features["rows"] != "plain":
         check_task_prompt(found, row, text)
     found.equal(
         "kind", row["kind"], "fold" if model.is_fold(tokens.decode(row["token_ids"][: row["prompt_len"]])) else "task"
     )
+
+
+def check_top(found: Findings, row: Json) -> None:
+    """Each sampled token has the server's top logprobs, and each other token has -1 and minus infinity."""
+    data = {array["name"]: array["data"] for array in row["arrays"]}
+    ids = struct.iter_unpack("<2i", data.get("top_ids", b""))
+    logprobs = struct.iter_unpack("<2f", data.get("top_logprobs", b""))
+    want = [
+        model.top(token, logprob) if sampled else [(-1, -math.inf)] * 2
+        for token, logprob, sampled in zip(row["token_ids"], row["logprobs"], row["sampled_mask"])
+    ]
+    found.need("top logprobs", [list(zip(*pair)) for pair in zip(ids, logprobs)] == want)
+    found.met["rows with top logprobs"] += 1
 
 
 def check_task_prompt(found: Findings, row: Json, text: str) -> None:

@@ -289,6 +289,11 @@ def remembers(f: Features, seed: int) -> bool:
     return f["search"] == "python" and seed % 2 == 1
 
 
+def records_top(seed: int) -> bool:
+    """Says whether the job has sampling.top_logprobs. The key only adds arrays, so it needs no jobs of its own."""
+    return seed % 3 == 2
+
+
 def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: str) -> Job:
     """Writes job.yaml and all files that it names."""
     first = "step" if f["env"] in STEPS else f["env"]
@@ -308,6 +313,8 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
         keys["python"]["workers"] = 2
         section = sources["a"]["env"]
         sources["a"]["env"] = (section if isinstance(section, dict) else {"path": section}) | {"split_groups": True}
+    if records_top(seed):
+        keys["sampling"] = {"top_logprobs": 2}
     keys["context"] = managers.section(f, contexts["b"])
     if f["mix"] == "own_context":
         sources["a"]["context"] = managers.section(f, chosen)

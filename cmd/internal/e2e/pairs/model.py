@@ -20,6 +20,11 @@ def logprob(token_hash: int, weights: int) -> float:
     return -(1 + hash((token_hash, weights)) % 8191) / 4096
 
 
+def top(token: int, own: float) -> list[tuple[int, float]]:
+    """Returns the two most likely ids in the place of a sampled one, with their logprobs."""
+    return [(token, own), (token + 1, own - 4)]
+
+
 def ends_in_loop(text: str) -> bool:
     ids = tokens.encode(text)[-LOOP_TOKENS:]
     return len(ids) == LOOP_TOKENS and any(ids[period:] == ids[:-period] for period in range(1, LOOP_TOKENS // 4 + 1))

@@ -97,6 +97,7 @@ EVENTS = [
     "rewritten by summarize",
     "rollouts of open calls across an update",
     "rivals from Python",
+    "rows with top logprobs",
     "scores of a manager",
     "standstills",
     "stopped rollouts",

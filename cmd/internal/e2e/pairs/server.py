@@ -61,6 +61,15 @@ def until_stop(reply: list[int], options: Json) -> Json:
     return {"index": 0, "token_ids": ids, "finish_reason": "length", "stop_reason": None}
 
 
+def add_top(logprobs: Json, tops: list[list[tuple[int, float]]]) -> None:
+    """Adds the most likely ids to the logprobs of a choice, in the form of its route."""
+    if "content" in logprobs:
+        for entry, top in zip(logprobs["content"], tops, strict=True):
+            entry["top_logprobs"] = [{"token_id": token, "logprob": logprob} for token, logprob in top]
+    else:
+        logprobs["top_logprobs"] = [{f"token_id:{token}": logprob for token, logprob in top} for top in tops]
+
+
 class Server(ThreadingHTTPServer):
     request_queue_size = 256
 
@@ -146,6 +155,8 @@ class Server(ThreadingHTTPServer):
             }
         else:
             choice["logprobs"] = {"tokens": [f"token_id:{token}" for token in ids], "token_logprobs": logprobs}
+        if options["logprobs"] and not scoring:
+            add_top(choice["logprobs"], list(map(model.top, ids, logprobs)))
         return 200, answer
 
     def allow_abort(self, request: Json, choice: Json, seed: int) -> None:

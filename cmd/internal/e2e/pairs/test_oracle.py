@@ -95,6 +95,7 @@ DAMAGES = [
     ("not sampled so", column("span_version", lambda versions: ["1"] * len(versions))),
     ("logprobs", token("logprobs", lambda x: x - 1e-3)),
     ("teacher_logprobs", token("teacher_logprobs", lambda x: x - 1e-3)),
+    ("top logprobs", lambda rows, job: job.keys.update(sampling={"top_logprobs": 2})),
     ("advantage", token("advantages", lambda x: x + 1e-3)),
     ("advantage", lambda rows, job: job.keys.update(credit={})),
     ("weight", token("weights", lambda x: x * 2)),

@@ -86,7 +86,11 @@ def write_generate(request: Request, weights: str) -> Json:
     """Returns the answer of /inference/v1/generate. weights: the name of the weights' version."""
     tokens = list(request.tokens)  # The tokens are copied, because the engine may add one more after an abort.
     if not request.scores:
-        return _answer_with(request, tokens, weights, {"content": [{"logprob": token.logprob} for token in tokens]})
+        content: list[Json] = [{"logprob": token.logprob} for token in tokens]
+        if request.top:
+            for entry, token in zip(content, tokens, strict=True):
+                entry["top_logprobs"] = [{"token_id": one, "logprob": value} for one, value in token.top.items()]
+        return _answer_with(request, tokens, weights, {"content": content})
     scores = [
         {one: {"logprob": value} for one, value in (token.top | {token.id: token.logprob}).items()} for token in tokens
     ]
