@@ -52,7 +52,7 @@ func TestRoutedExpertsAreRefusedFromAnSGLangThatOffloads(t *testing.T) {
 			inner, err := fakeserver.New(fakeserver.Config{SGLang: true, Experts: fakeserver.Experts{Layers: 3, PerToken: 2, Count: 8}})
 			require.NoError(t, err)
 			srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/get_server_info" {
+				if r.URL.Path == "/server_info" {
 					_, _ = io.WriteString(w, c.info) // the client would report it
 					return
 				}

@@ -175,9 +175,9 @@ func (s *parallel) answer(w http.ResponseWriter, path string, body gjson.Result)
 		}
 	case "/metrics":
 		return s.metrics()
-	case "/get_server_info":
+	case "/server_info":
 		return fmt.Sprintf(`{"dp_size":1,"attn_dp_size":%d,"max_total_num_tokens":%d}`, len(s.ranks), rankCache)
-	case "/weight_info", "/model_info", "/get_model_info":
+	case "/weight_info", "/model_info":
 		if s.consensus && slices.ContainsFunc(s.ranks, func(k *gpuRank) bool { return k.label != s.ranks[0].label }) {
 			w.WriteHeader(http.StatusInternalServerError)
 			return "Internal Server Error"

@@ -75,7 +75,7 @@ func (s *school) answer(w http.ResponseWriter, r *http.Request, runsModel bool) 
 	switch {
 	case r.URL.Path == "/v1/models" && !s.sglang:
 		return fmt.Sprintf(`{"data":[{"id":"fake","root":%q,"max_model_len":4096}]}`, m.folder)
-	case strings.HasSuffix(r.URL.Path, "model_info"):
+	case r.URL.Path == "/model_info":
 		return fmt.Sprintf(`{"model_path":%q}`, m.folder)
 	case r.URL.Path == "/metrics":
 		return fmt.Sprintf("process_start_time_seconds %d\n", m.starts)

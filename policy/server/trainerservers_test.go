@@ -22,7 +22,7 @@ func TestOnlyAnSGLangWithATokenizerGetsStopStrings(t *testing.T) {
 		require.NoError(t, err)
 		var gotStop atomic.Bool
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/get_server_info" {
+			if r.URL.Path == "/server_info" {
 				writeJSON(w, map[string]any{"skip_tokenizer_init": skips})
 				return
 			}

@@ -108,6 +108,9 @@ func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
 		}
 	}
 	id.Dialect = cmp.Or(want.Dialect, id.Dialect, VLLM())
+	if id.Router && id.Dialect.Name == "sglang" {
+		id.Dialect = sglangRouter()
+	}
 	m, err := want.among(list)
 	if err != nil {
 		return id, err

@@ -44,15 +44,11 @@ func unanswered(err error) bool {
 	return ok && e.Kind != policy.KindBadReply && blame.Of(e) != blame.Refused
 }
 
-// sglangModelPath returns the folder from which SGLang has loaded its weights. It asks the newer route first, because
-// the older one writes a warning to the server's log.
+// sglangModelPath returns the folder from which SGLang has loaded its weights.
 func sglangModelPath(ctx context.Context, c *Conn) (string, error) {
 	var got struct {
 		Path string `json:"model_path"`
 	}
 	err := c.Call(ctx, "/model_info", nil, &got)
-	if got.Path == "" {
-		err = c.Call(ctx, "/get_model_info", nil, &got)
-	}
 	return got.Path, err
 }

@@ -44,7 +44,7 @@ func (s sglangRanks) count() int {
 // An error says that it has not answered.
 func SGLangRanks(ctx context.Context, c *Conn) (int, error) {
 	var got sglangRanks
-	if err := c.Call(ctx, "/get_server_info", nil, &got); unanswered(err) {
+	if err := c.Call(ctx, "/server_info", nil, &got); unanswered(err) {
 		return 0, err
 	}
 	return got.count(), nil

@@ -21,7 +21,7 @@ func SGLang() *Dialect {
 	return &Dialect{
 		Name: "sglang", Engine: "SGLang", Scores: true, Continues: true, MaxStops: sglangMaxStops,
 		path: "/generate", encode: encodeSGLang, pictures: sglangPictures, field: sglangField, complete: completeSGLang, top: sglangTop, scoredTop: sglangScoredTop, describe: describeSGLang,
-		Agrees: tokenizes, Weights: sglangWeights, Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true, DropPictures: sglangDropPictures,
+		Agrees: tokenizes, Weights: weightsAt("/model_info"), Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true, DropPictures: sglangDropPictures,
 		arrays:     map[string]readArray{rollout.ArraySamplingMask: sglangMask, rollout.ArrayRoutedExperts: readExperts},
 		experts:    sglangExperts,
 		sampledTop: sglangSampledTop, ProcessedAdvice: "start SGLang without SGLANG_RETURN_ORIGINAL_LOGPROB",
@@ -67,13 +67,15 @@ func encodeSGLang(b []byte, o *Request) []byte {
 	return append(appendJSON(append(appendScheduling(b, o), `,"rid":`...), rid(o.ID)), '}')
 }
 
-// sglangWeights returns the version name of SGLang's weights. It asks the newer route first, because the older one
-// writes a warning to the server's log.
-func sglangWeights(ctx context.Context, c *Conn) (string, error) {
-	if name, err := weightsAt("/model_info")(ctx, c); err == nil {
-		return name, nil
+// sglangRouter returns the dialect of SGLang's router. Its newest release, 0.3.2, has the routes for information only
+// under the names that SGLang itself will remove.
+func sglangRouter() *Dialect {
+	d := SGLang()
+	d.Weights = weightsAt("/get_model_info")
+	d.describe = func(ctx context.Context, c *Conn, id *Identity) {
+		describeSGLangBy(ctx, c, id, "/get_model_info", "/get_server_info")
 	}
-	return weightsAt("/get_model_info")(ctx, c)
+	return d
 }
 
 func sglangRelabel(ctx context.Context, c *Conn, name string) error {
@@ -109,6 +111,10 @@ const sglangReserve = 6
 var contextLength = regexp.MustCompile(`context length (?:of|is) (\d+)`)
 
 func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
+	describeSGLangBy(ctx, c, id, "/model_info", "/server_info")
+}
+
+func describeSGLangBy(ctx context.Context, c *Conn, id *Identity, modelRoute, serverRoute string) {
 	var got struct {
 		sglangRanks
 		Version   string
@@ -125,7 +131,7 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 		Linked    bool   `json:"enable_unified_cache_external_linker"`
 		Storage   string `json:"hicache_storage_backend"`
 	}
-	for _, path := range []string{"/get_model_info", "/get_server_info"} {
+	for _, path := range []string{modelRoute, serverRoute} {
 		got.Weights = ""                 // only the last route has the version that the server was started with
 		_ = c.Call(ctx, path, nil, &got) // ignore an error, because each field is optional
 		id.ModelPath = cmp.Or(id.ModelPath, got.Model)

@@ -32,7 +32,7 @@ func TestAnUpdateGoesOnWithoutAReplicaThatHangsInAnyStep(t *testing.T) {
 	folder := plain(t, 2)
 	for sglang, routes := range map[string]string{
 		"":      "/v1/models /pause /weight_checker /collective_rpc /update_weight_version /resume /v1/completions",
-		"1.0.1": "/get_model_info /pause_generation /resume_memory_occupation /flush_cache /update_weights_from_disk /weights_checker /continue_generation /generate",
+		"1.0.1": "/model_info /pause_generation /resume_memory_occupation /flush_cache /update_weights_from_disk /weights_checker /continue_generation /generate",
 	} {
 		for route := range strings.FieldsSeq(routes) {
 			for place := range 2 {

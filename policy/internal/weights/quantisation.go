@@ -63,7 +63,7 @@ func (u *Update) otherModel(folder string) *checkpoint.Checkpoint {
 func (r *replica) quantisation(ctx context.Context) (method string, known bool) {
 	route, key := "/server_info?config_format=json", "vllm_config.model_config.quantization"
 	if r.sglang() {
-		route, key = "/get_server_info", "quantization"
+		route, key = "/server_info", "quantization"
 	}
 	info, _ := r.get(ctx, route) // not every server has this route
 	return info.Get(key).Str, info.Get(key).Exists()

@@ -115,6 +115,6 @@ func (r *replica) maySample(ctx context.Context) bool {
 		return !r.wasPaused
 	}
 	// An older SGLang cannot say whether it sleeps, and would then sample from memory that it has given back.
-	started, err := r.get(ctx, "/get_server_info")
+	started, err := r.get(ctx, "/server_info")
 	return err == nil && (!started.Get("enable_memory_saver").Bool() || canWakeSGLang(started))
 }

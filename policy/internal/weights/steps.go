@@ -82,7 +82,7 @@ func (r *replica) identify(ctx context.Context) error {
 
 // checkSGLang refuses an update of which SGLang would load only a part, or that would damage its draft model.
 func (r *replica) checkSGLang(ctx context.Context) error {
-	started, _ := r.get(ctx, "/get_server_info") // ignore an error, because each field is optional
+	started, _ := r.get(ctx, "/server_info") // ignore an error, because each field is optional
 	model, draft := started.Get("model_path").Str, started.Get("speculative_draft_model_path").Str
 	if draft != "" && draft != model && started.Get("speculative_algorithm").Str != "" {
 		return fmt.Errorf("SGLang would load the checkpoint into its draft model %s too: start it without speculative decoding, or let your trainer send the weights", draft)
@@ -110,7 +110,7 @@ func (r *replica) checkSGLang(ctx context.Context) error {
 func (r *replica) version(ctx context.Context) (string, error) {
 	route := "/weight_info"
 	if r.sglang() {
-		route = "/get_model_info"
+		route = "/model_info"
 	}
 	info, err := r.get(ctx, route)
 	return cmp.Or(info.Get("weight_version").String(), "default"), err

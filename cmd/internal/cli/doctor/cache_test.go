@@ -49,7 +49,7 @@ func (s cacheSetup) serve(t *testing.T) server.Config {
 	})
 	require.NoError(t, err)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if text := map[string]string{"/metrics": s.metrics, "/get_server_info": s.info}[r.URL.Path]; text != "" {
+		if text := map[string]string{"/metrics": s.metrics, "/server_info": s.info}[r.URL.Path]; text != "" {
 			_, _ = io.WriteString(w, text) // the client would report it
 			return
 		}
