@@ -28,12 +28,8 @@ func (l *Live) newAdviser(count *tally.Totals) *adviser.Adviser {
 
 // earlierOf returns, for each source, what the engine needs of the counts of a run that is resumed.
 func earlierOf(run tally.Tally) map[string]batch.Earlier {
-	sources := run.Sources
-	if sources == nil {
-		sources = map[string]*tally.Tally{"": &run}
-	}
 	all := map[string]batch.Earlier{}
-	for source, t := range sources {
+	for source, t := range run.BySource() {
 		e := batch.Earlier{Rollouts: t.Finished - t.Failed, RewardBroke: t.RewardBroke}
 		for name, r := range t.Rewards {
 			if r.Scored > r.AsZero {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/adviser"
 	"focus/internal/fault/notice"
 )
 
@@ -117,15 +118,15 @@ func (r *running) revise(w notice.Warning, p rundir.Progress, at stage) {
 // losses returns each way in which the run can lose rollouts, also those that have lost none.
 func (r *running) losses(p rundir.Progress) (all []loss) {
 	for s, t := range r.live.Sources.withCounts(&p.Tally) {
-		all = append(all, s.limitLoss(t), s.subAgentLoss(t))
+		all = append(all, s.limitLoss(&t.Ends, t.Scored+t.WithoutScore()), s.subAgentLoss(&t.Ends))
 		// An evaluation reports its other losses itself.
 		if !r.Evaluates {
-			all = append(all, s.cutLoss(t), s.foldLoss(t))
+			all = append(all, s.cutLoss(&t.Ends), s.foldLoss(&t.Ends))
 		}
 	}
-	all = append(all, r.live.Sources.badFoldLoss(p))
+	all = append(all, r.live.Sources.badFoldLoss(&p.Folding, &p.Ends))
 	if !r.Evaluates {
-		all = append(all, r.unscoredLoss(p), pictureTokenLoss(p))
+		all = append(all, r.unscoredLoss(&p.Scores, p.WithScore()), pictureTokenLoss(&p.Ends))
 	}
 	return all
 }
@@ -137,7 +138,7 @@ func (r *running) findings(p rundir.Progress, at stage) (all []notice.Warning) {
 		all = append(all, notice.Warning{Code: code, Subject: subject, Text: text})
 	}
 	for s, t := range r.live.Sources.withCounts(&p.Tally) {
-		add(notice.LimitReached, "nesting "+s.Plan.Source, s.nestingWarning(t))
+		add(notice.LimitReached, "nesting "+s.Plan.Source, s.nestingWarning(&t.Ends))
 	}
 	enough := enoughEnds
 	if at >= stageStopped {
@@ -150,13 +151,13 @@ func (r *running) findings(p rundir.Progress, at stage) (all []notice.Warning) {
 		return all
 	}
 	all = append(all, r.live.advisor.shapeWarnings(p, enough)...)
-	add(notice.CallsUnread, "", r.unreadWarning(p))
+	add(notice.CallsUnread, "", adviser.UnreadWarning(&p.Parsing, r.live.Parser))
 	add(notice.PenaltyMagnified, "", r.live.advisor.magnifiedWarning(&p.Tally))
 	if p.Finished >= enoughEnds || p.InFlight == 0 {
 		add(notice.RowsRepeat, "", p.RowTokens.Warning())
 	}
-	add(notice.MistakeUnknown, "no rewind", noRewindWarning(p))
-	add(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
+	add(notice.MistakeUnknown, "no rewind", noRewindWarning(p.Rewind, p.InFlight))
+	add(notice.MistakeUnknown, "no punishment", unpunishedWarning(p.Mistakes, p.InFlight))
 	add(notice.AgentsUncertain, "unmatched", p.UnmatchedAgent())
 	return all
 }

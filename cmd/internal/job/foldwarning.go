@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"
@@ -13,29 +13,29 @@ import (
 
 // badFoldLoss counts the folds whose notes are unusable, or the rollouts that such notes have ended if their share is
 // larger.
-func (ss Sources) badFoldLoss(p rundir.Progress) loss {
-	bad, ended := p.Notes.Bad(), p.Stops[rollout.StopFoldFailed]
-	l := loss{Code: notice.FoldBad, lost: bad, all: p.Notes.Count, rollouts: p.Notes.Rollouts}
+func (ss Sources) badFoldLoss(f *tally.Folding, ends *tally.Ends) loss {
+	bad, ended := f.Notes.Bad(), ends.Stops[rollout.StopFoldFailed]
+	l := loss{Code: notice.FoldBad, lost: bad, all: f.Notes.Count, rollouts: f.Notes.Rollouts}
 	if bad == 0 {
 		return l
 	}
-	text, advice := p.Notes.BadText(), ss.FoldAdvice()
+	text, advice := f.Notes.BadText(), ss.FoldAdvice()
 	if ended > 0 {
-		text += fmt.Sprintf(", and %d of %d rollouts ended as fold_failed", ended, p.Finished)
+		text += fmt.Sprintf(", and %d of %d rollouts ended as fold_failed", ended, ends.Finished)
 	}
-	if p.Notes.Discarded > 0 {
-		text += fmt.Sprintf(". After %d of these folds the rollout went on unfolded", p.Notes.Discarded)
+	if f.Notes.Discarded > 0 {
+		text += fmt.Sprintf(". After %d of these folds the rollout went on unfolded", f.Notes.Discarded)
 		l.stopsAtOnce = true
 	}
-	if endedByNotes := min(bad, ended); endedByNotes*l.all > bad*p.Finished {
+	if endedByNotes := min(bad, ended); endedByNotes*l.all > bad*ends.Finished {
 		// If a rollout has many folds, rare bad notes end many rollouts. Better notes then help less than going on.
 		hasLimit := func(s *Source) bool { return s.Plan.Config.Agent.MaxFoldFailures > 0 }
 		if !l.matters() && slices.ContainsFunc(ss, hasLimit) {
 			advice = ss[0].Plan.worded("To go on unfolded while the context has room, raise agent.max_fold_failures")
 		}
-		l.lost, l.all = endedByNotes, p.Finished
+		l.lost, l.all = endedByNotes, ends.Finished
 	}
-	l.Text = text + ". " + advice + exampleSentence("The first, ", p.First.Notes)
+	l.Text = text + ". " + advice + adviser.ExampleSentence("The first, ", f.FirstBadNotes)
 	return l
 }
 
@@ -61,7 +61,7 @@ func (s *Source) lacksGuidedFold() bool {
 }
 
 // foldLoss counts the rollouts of the source that a limit has ended during a fold, or right after one.
-func (s *Source) foldLoss(t *tally.Tally) loss {
+func (s *Source) foldLoss(t *tally.Ends) loss {
 	advice := s.cutNotesAdvice(t)
 	if 2*min(t.Stops[rollout.StopFoldFailed], t.CutInFold-t.Stops[rollout.StopFoldStuck]) <= t.CutInFold {
 		advice = "What stays after the fold fills the model's window: " + s.keepLessAdvice()
@@ -73,7 +73,7 @@ func (s *Source) foldLoss(t *tally.Tally) loss {
 }
 
 // cutNotesAdvice names the limit that has truncated the notes.
-func (s *Source) cutNotesAdvice(t *tally.Tally) string {
+func (s *Source) cutNotesAdvice(t *tally.Ends) string {
 	// The budget of a rollout leaves notes at least half of its rest, so it cuts them only in its second half.
 	if budget := s.Plan.Config.Agent.MaxRolloutTokens; budget > 0 && 2*t.Limits.SampledAtFold >= budget*t.CutInFold {
 		return fmt.Sprintf("Raise agent.max_rollout_tokens (now %d)", budget)

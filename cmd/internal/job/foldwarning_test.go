@@ -42,7 +42,7 @@ func TestAJobNamesTheLimitThatEndedAFold(t *testing.T) {
 			s := Source{Plan: parsed(t)}
 			s.Plan.Config.Agent.MaxRolloutTokens = c.budget
 			s.agent.Context = c.manager
-			l := s.foldLoss(&counts)
+			l := s.foldLoss(&counts.Ends)
 			require.Equal(t, c.advice != "", l.matters())
 			if c.advice != "" {
 				require.Regexp(t, `^a limit ended 1 of 2 rollouts at a fold\. [^.]*`+regexp.QuoteMeta(c.advice)+"$", l.Text)
@@ -66,7 +66,7 @@ func TestAFewBadFoldsGiveNoWarning(t *testing.T) {
 		p.Finished = 10
 		p.Stops = map[rollout.StopReason]int{rollout.StopFoldFailed: c.ended}
 		p.Notes = tally.Notes{Count: 100, Faults: map[foldcheck.Fault]int{foldcheck.Empty: c.bad}}
-		l := Sources{{Plan: &Plan{Config: Config{Agent: Agent{MaxFoldFailures: 1}}}}}.badFoldLoss(p)
+		l := Sources{{Plan: &Plan{Config: Config{Agent: Agent{MaxFoldFailures: 1}}}}}.badFoldLoss(&p.Folding, &p.Ends)
 		require.Equal(t, c.advice != "", l.matters(), name)
 		require.Contains(t, l.Text, c.advice, name)
 	}

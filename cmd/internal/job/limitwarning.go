@@ -38,7 +38,7 @@ func (s *Source) ofSource() string {
 }
 
 // cutLoss counts the rollouts of the source that have a truncated reply.
-func (s *Source) cutLoss(t *tally.Tally) loss {
+func (s *Source) cutLoss(t *tally.Ends) loss {
 	advice := s.cutAdvice(t)
 	if invalid := t.Limits.InvalidBeforeCut.Advice(t.Cut); invalid != "" {
 		advice = invalid + invalidCallExample(t)
@@ -51,7 +51,7 @@ func (s *Source) cutLoss(t *tally.Tally) loss {
 }
 
 // cutAdvice names the limit that has truncated most replies.
-func (s *Source) cutAdvice(t *tally.Tally) string {
+func (s *Source) cutAdvice(t *tally.Ends) string {
 	if 2*t.Stops[rollout.StopContextFull] > t.Cut {
 		return s.Plan.worded(s.fullContextAdvice())
 	}
@@ -93,13 +93,13 @@ func (s *Source) fullContextAdvice() string {
 	return "They fill the model's window: add a fold with `context: summarize`"
 }
 
-// limitLoss counts the rollouts of the source that its most frequent limit has ended between two replies.
-func (s *Source) limitLoss(t *tally.Tally) loss {
+// limitLoss counts the rollouts of the source that its most frequent limit has ended between two replies. all is the
+// number of rollouts that could have a reward.
+func (s *Source) limitLoss(t *tally.Ends, all int) loss {
 	ended := maps.Clone(t.Limits.Ended)
 	if s.hasFixedHorizon(t.Limits) {
 		delete(ended, rollout.StopMaxSteps)
 	}
-	all := t.Scored + t.WithoutScore()
 	limit, lost := s.Plan.mainLimit(ended, all)
 	keys := s.needs.limit(s.Plan.Config.Agent)
 	name, cure := string(limit), t.Limits.Cure(limit)
@@ -140,11 +140,11 @@ func (p *Plan) mainLimit(stops map[rollout.StopReason]int, all int) (limit rollo
 
 // invalidCallExample returns a sentence with the error of one invalid call, or "". The error can quote the model, so
 // it stands in quotes.
-func invalidCallExample(t *tally.Tally) string {
-	if t.First.InvalidCall == "" {
+func invalidCallExample(t *tally.Ends) string {
+	if t.FirstInvalidCall == "" {
 		return ""
 	}
-	return fmt.Sprintf(". One error was %.240q", t.First.InvalidCall)
+	return fmt.Sprintf(". One error was %.240q", t.FirstInvalidCall)
 }
 
 // hasFixedHorizon reports whether rollouts are meant to use all turns of agent.max_steps. That holds if the limit is 1.
@@ -160,7 +160,7 @@ func (s *Source) hasChosenSteps() bool {
 }
 
 // subAgentLoss counts the sub-agents of the source that their most frequent limit has ended.
-func (s *Source) subAgentLoss(t *tally.Tally) loss {
+func (s *Source) subAgentLoss(t *tally.Ends) loss {
 	limit, lost := s.Plan.mainLimit(t.SubAgents, t.SubAgentCount())
 	cure := "Raise `max_tokens` of `ask`"
 	switch budget := s.Plan.tokenBudget(s.Plan.Config.Agent); {
@@ -180,7 +180,7 @@ func (s *Source) subAgentLoss(t *tally.Tally) loss {
 
 // nestingWarning returns a warning if a limit on nested sub-agents has refused a question. One refusal is enough,
 // because thousands of replies can be sampled before it.
-func (s *Source) nestingWarning(t *tally.Tally) string {
+func (s *Source) nestingWarning(t *tally.Ends) string {
 	for _, limit := range []rollout.StopReason{method.StopMaxQuestions, method.StopMaxDepth} {
 		if n := t.SubAgents[limit]; n > 0 {
 			return fmt.Sprintf("the limit %s has refused %d of the nested questions%s, and no key raises it. Give the deepest sub-agents no tool that asks", limit, n, s.ofSource())

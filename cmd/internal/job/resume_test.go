@@ -99,7 +99,7 @@ func TestResumedRunIsTheWholeRun(t *testing.T) {
 			require.Equal(t, whole.Written, sum.Written)
 			require.InDelta(t, whole.Reward, sum.Reward, 1e-9)
 			whole.Reward = sum.Reward
-			whole.First.Unread, whole.First.Malformed = sum.First.Unread, sum.First.Malformed // examples are from the last life
+			whole.FirstUnread, whole.FirstMalformed = sum.FirstUnread, sum.FirstMalformed // examples are from the last life
 			require.Equal(t, whole.Seconds.Rollouts, sum.Seconds.Rollouts)
 			whole.Seconds = sum.Seconds // the times differ between equal runs
 			require.Equal(t, whole.Tally, sum.Tally)

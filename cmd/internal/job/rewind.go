@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/rewind"
+	"focus/internal/batch/tally"
 )
 
 // UseJudge gives the job the model under search.judge, which names the turn of a mistake. It does nothing while the job
@@ -112,9 +112,9 @@ func (s *Source) mayNameTurns() bool {
 
 // noRewindWarning returns a warning if the search rewind has had failed rollouts to branch from, and nothing has named
 // the turn of a mistake in any of them. Otherwise the result is empty.
-func noRewindWarning(p rundir.Progress) string {
-	n := p.Rewind.NoBranch[rewind.Unnamed]
-	if n == 0 || p.Rewind.Rewound > 0 || n < p.Rewind.Unused() || n < enoughEnds && p.InFlight > 0 {
+func noRewindWarning(r tally.Rewind, inFlight int64) string {
+	n := r.NoBranch[rewind.Unnamed]
+	if n == 0 || r.Rewound > 0 || n < r.Unused() || n < enoughEnds && inFlight > 0 {
 		return ""
 	}
 	return fmt.Sprintf("rewind has not gone back to any mistake, because nothing has named a turn in %d failed rollouts. %s; see `focus help mistake-unknown`", n, nameTheTurnInReward)
@@ -122,9 +122,9 @@ func noRewindWarning(p rundir.Progress) string {
 
 // unpunishedWarning returns a warning if `credit: mistake` has had failed rollouts, and nothing has named the turn of a
 // mistake in any of them. Otherwise the result is empty.
-func unpunishedWarning(p rundir.Progress) string {
-	n := p.Mistakes.Unnamed[rewind.Unnamed]
-	if n == 0 || p.Mistakes.Named > 0 || n < enoughEnds && p.InFlight > 0 {
+func unpunishedWarning(m tally.Mistakes, inFlight int64) string {
+	n := m.Unnamed[rewind.Unnamed]
+	if n == 0 || m.Named > 0 || n < enoughEnds && inFlight > 0 {
 		return ""
 	}
 	return fmt.Sprintf("`credit: mistake` has punished no turn, because nothing has named one in %d failed rollouts. %s; see `focus help mistake-unknown`", n, nameTheTurnInReward)

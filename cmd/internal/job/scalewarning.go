@@ -17,10 +17,7 @@ func (a *advisor) magnifiedWarning(t *tally.Tally) string {
 	if a.plan.isUnderPlugIn() {
 		return ""
 	}
-	sources := t.Sources
-	if len(sources) == 0 {
-		sources = map[string]*tally.Tally{"": t}
-	}
+	sources := t.BySource()
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		m, isFrequent := sources[name].Scales.Magnified()
 		if !isFrequent {

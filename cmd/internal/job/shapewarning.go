@@ -24,10 +24,7 @@ const (
 // credit.gamma nothing to discount. Those that do not hold have no text. The parameter enough is the number of trees
 // that must have ended in a source before that source is judged.
 func (a *advisor) shapeWarnings(p rundir.Progress, enough int) (all []notice.Warning) {
-	sources := p.Sources
-	if len(sources) == 0 {
-		sources = map[string]*tally.Tally{"": &p.Tally}
-	}
+	sources := p.BySource()
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		s := sources[name].Shapes
 		// Small trees end first. So while many rollouts are still running, the finished trees are no fair sample.

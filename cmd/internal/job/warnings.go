@@ -12,6 +12,7 @@ import (
 	"focus/cmd/internal/job/rundir"
 	"focus/dataset/taskfile"
 	"focus/env"
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -21,34 +22,25 @@ import (
 	"focus/search"
 )
 
-// firstError appends the first error of some kind to the text of a warning. The result is empty if there was no such
-// error.
-func firstError(warning, first string) string {
-	if first == "" {
-		return ""
-	}
-	return warning + ". The first error: " + first
-}
-
-// unscoredLoss counts the rollouts that have ended without a reward.
-func (r *running) unscoredLoss(p rundir.Progress) loss {
-	missing := p.WithoutScore() - p.RewardBroke // rollouts whose reward broke have a warning of their own
-	ended := p.WithScore() + missing
+// unscoredLoss counts the rollouts that have ended without a reward. withScore counts the others.
+func (r *running) unscoredLoss(s *tally.Scores, withScore int) loss {
+	missing := s.WithoutScore() - s.RewardBroke // rollouts whose reward broke have a warning of their own
+	ended := withScore + missing
 	// With a teacher, a job learns without rewards. If such a job has no rewards at all, that is on purpose.
-	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && p.Scored == 0 {
+	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && s.Scored == 0 {
 		missing = 0
 	}
 	var why []string
-	for _, stop := range slices.Sorted(maps.Keys(p.Unscored)) {
-		why = append(why, fmt.Sprintf("%s %d", stop, p.Unscored[stop]))
+	for _, stop := range slices.Sorted(maps.Keys(s.Unscored)) {
+		why = append(why, fmt.Sprintf("%s %d", stop, s.Unscored[stop]))
 	}
 	advice := "Let the environment give a reward for such an end"
-	for _, name := range slices.Sorted(maps.Keys(p.Rewards)) {
-		if n := p.Rewards[name].Skipped; n >= missing {
+	for _, name := range slices.Sorted(maps.Keys(s.Rewards)) {
+		if n := s.Rewards[name].Skipped; n >= missing {
 			advice = fmt.Sprintf("The reward %s has returned None %d times: return 0 for a wrong answer", name, n)
 		}
 	}
-	if 2*(p.Unscored[rollout.StopFoldFailed]+p.Unscored[rollout.StopFoldStuck]) > missing {
+	if 2*(s.Unscored[rollout.StopFoldFailed]+s.Unscored[rollout.StopFoldStuck]) > missing {
 		advice = "Most of them ended at a fold, so fix that first"
 	}
 	text := fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help training`",
@@ -97,49 +89,13 @@ func (r *running) warn(p rundir.Progress, at stage) {
 // warnOfEvents gives the warnings for which one case is enough.
 func (r *running) warnOfEvents(p rundir.Progress) {
 	channel := r.live.Plan.Warnings
-	channel.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
-	channel.Warn(notice.RequestRefused, firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal))
-	channel.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help tasks`", p.First.Broken))
-	channel.WarnAbout(notice.RewardBroke, "weight 0", firstError("a reward of weight 0 broke, which changes no other reward", p.First.Uncounted))
-	channel.Warn(notice.EnvBroke, firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken))
-	channel.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
+	adviser.WarnOfFailures(channel, &p.First)
 	channel.WarnAbout(notice.ServerUnused, "down", replicaWarning(p))
 	channel.Warn(notice.TaskSkipped, r.skipWarning())
 	channel.Warn(notice.TimeLimit, r.live.Plan.timeLimitWarning(p))
 	channel.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
 	channel.Warn(notice.GradientBiased, r.live.advisor.biasWarning(p.Risks))
-	channel.WarnAbout(notice.MistakeUnknown, "no branch", firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch))
-	channel.WarnAbout(notice.MistakeUnknown, "no credit", firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake))
-}
-
-// unreadWarning returns a warning with advice if the parser cannot read many of the model's tool calls. Otherwise the
-// result is empty.
-func (r *running) unreadWarning(p rundir.Progress) string {
-	if !p.PoorlyRead() {
-		return ""
-	}
-	if p.MostlyMalformed() {
-		return fmt.Sprintf("the model has written a malformed tool call in %d of %d replies with a call. No other parser reads them either. "+
-			"Show a call in the prompt; `focus parse` names the mistake%s", p.Malformed, p.Calls, exampleSentence("One such reply: ", p.First.Malformed))
-	}
-	ours, other := "", "the dialect of the model"
-	if name := r.live.Parser; name != "" {
-		ours = " by the parser " + name
-	}
-	if name := p.First.Dialect; name != "" {
-		other += ", perhaps " + name
-	}
-	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` to %s; `focus doctor MODEL` shows which one fits%s",
-		p.Unread, p.Calls, ours, other, exampleSentence("One such reply: ", p.First.Unread))
-}
-
-// exampleSentence returns a sentence with an example, for the end of a warning. The result is empty if there is no
-// example, as in a resumed run, which has the counts of its earlier groups but not their texts.
-func exampleSentence(introduction, text string) string {
-	if text == "" {
-		return ""
-	}
-	return ". " + introduction + text
+	adviser.WarnOfMistakes(channel, &p.First)
 }
 
 // GoneWarning says which server the job waits for. It is empty if it does not wait.
@@ -194,10 +150,10 @@ func gatherFrom(can env.Abilities, channel *notice.Channel) {
 }
 
 // pictureTokenLoss counts the rollouts in which the model has sampled a token that only an image may have.
-func pictureTokenLoss(p rundir.Progress) loss {
-	n := p.Stops[rollout.StopPictureToken]
-	text := fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, p.Finished)
-	l := lossOfRollouts(notice.PictureToken, "", n, p.Finished, text)
+func pictureTokenLoss(e *tally.Ends) loss {
+	n := e.Stops[rollout.StopPictureToken]
+	text := fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, e.Finished)
+	l := lossOfRollouts(notice.PictureToken, "", n, e.Finished, text)
 	l.stopsAtOnce = true
 	return l
 }

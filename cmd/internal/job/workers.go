@@ -115,7 +115,8 @@ type refusingSink struct {
 }
 
 func (s refusingSink) Write(g batch.Group) error {
-	s.live.warnOfGroup(g)
+	s.live.Gather()
+	adviser.WarnOfGroup(s.live.Plan.Warnings, g.Task.ID, g.Rows.Samples, adviser.ReportOf(g.Report))
 	if err := s.live.Plan.Warnings.Err(); err != nil {
 		return err
 	}

@@ -22,44 +22,44 @@ type AgentCount struct {
 	Unmatched int `json:"unmatched,omitempty"`
 }
 
-func (t *Tally) agent(name string, c AgentCount) {
-	o, known := t.Agents[name]
-	if !known && len(t.Agents) >= maxAgents {
+func (s *Scores) agent(name string, c AgentCount) {
+	o, known := s.Agents[name]
+	if !known && len(s.Agents) >= maxAgents {
 		return
 	}
-	if t.Agents == nil {
-		t.Agents = map[string]AgentCount{}
+	if s.Agents == nil {
+		s.Agents = map[string]AgentCount{}
 	}
-	t.Agents[name] = AgentCount{Scored: o.Scored + c.Scored, Sum: o.Sum + c.Sum, Unmatched: o.Unmatched + c.Unmatched}
+	s.Agents[name] = AgentCount{Scored: o.Scored + c.Scored, Sum: o.Sum + c.Sum, Unmatched: o.Unmatched + c.Unmatched}
 }
 
 // countAgents counts the rewards of the agents of a rollout. One that has only a common reward counts for each
 // of them, as it does in their advantages, if the program has several.
-func (t *Tally) countAgents(s rollout.State) {
-	names := s.AgentNames()
-	if !s.HasAgentScores() && len(names) < 2 {
+func (s *Scores) countAgents(end rollout.State) {
+	names := end.AgentNames()
+	if !end.HasAgentScores() && len(names) < 2 {
 		return
 	}
 	for _, name := range names {
-		if reward, scored := s.ScoredAs(name).Reward(); scored {
-			t.agent(name, AgentCount{Scored: 1, Sum: reward})
+		if reward, scored := end.ScoredAs(name).Reward(); scored {
+			s.agent(name, AgentCount{Scored: 1, Sum: reward})
 		}
 	}
 	var unmatched []string
-	for _, p := range s.Parts {
-		unmatched = append(unmatched, scoring.UnmatchedAgents(s, p.Agents)...)
+	for _, p := range end.Parts {
+		unmatched = append(unmatched, scoring.UnmatchedAgents(end, p.Agents)...)
 	}
-	if !s.Judged() && s.Settled != nil {
-		unmatched = scoring.UnmatchedAgents(s, s.Settled.Agents)
+	if !end.Judged() && end.Settled != nil {
+		unmatched = scoring.UnmatchedAgents(end, end.Settled.Agents)
 	}
 	for _, name := range unmatched {
-		t.agent(name, AgentCount{Unmatched: 1})
+		s.agent(name, AgentCount{Unmatched: 1})
 	}
 }
 
 // UnmatchedAgent warns of a score whose name no agent has had so far. It is empty if there is none.
-func (t Tally) UnmatchedAgent() string {
-	unmatched, named := t.agentNames()
+func (s Scores) UnmatchedAgent() string {
+	unmatched, named := s.agentNames()
 	if unmatched == nil {
 		return ""
 	}
@@ -67,10 +67,10 @@ func (t Tally) UnmatchedAgent() string {
 		"An agent is named by its header X-Focus-Agent, or else by its model name", unmatched, named)
 }
 
-// MisnamedAgent is [Tally.UnmatchedAgent] if the name is known to be wrong. Otherwise it is empty, because a game can end
+// MisnamedAgent is [Scores.UnmatchedAgent] if the name is known to be wrong. Otherwise it is empty, because a game can end
 // before an agent's first turn.
-func (t Tally) MisnamedAgent() string {
-	unmatched, named := t.agentNames()
+func (s Scores) MisnamedAgent() string {
+	unmatched, named := s.agentNames()
 	isMisspelt := func(name string) bool {
 		// Short names and numbered ones, such as x and o or agent1 and agent2, are close without being a slip.
 		isWord := len(name) > 4 && !strings.ContainsAny(name, "0123456789_- ")
@@ -80,15 +80,15 @@ func (t Tally) MisnamedAgent() string {
 	}
 	// A program that has not named its agents has one name for all of them.
 	if slices.ContainsFunc(unmatched, isMisspelt) || len(named) == 1 && len(unmatched) > 1 {
-		return t.UnmatchedAgent() + ". Use the same names in both"
+		return s.UnmatchedAgent() + ". Use the same names in both"
 	}
 	return ""
 }
 
 // agentNames returns the sorted names that only a reward has used, and those of the agents that have taken a turn.
-func (t Tally) agentNames() (unmatched, named []string) {
-	for _, name := range slices.Sorted(maps.Keys(t.Agents)) {
-		if t.Agents[name].Scored > 0 {
+func (s Scores) agentNames() (unmatched, named []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.Agents)) {
+		if s.Agents[name].Scored > 0 {
 			named = append(named, name)
 		} else {
 			unmatched = append(unmatched, name)

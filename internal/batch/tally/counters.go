@@ -187,9 +187,9 @@ func (c *Counters) Reward(s rollout.State, solvedAbove float64) {
 	}
 }
 
-func (t *Tally) countHack(s rollout.State) {
-	if hack := s.Hack(); hack != nil {
-		count(&t.Hacks, hack.Name, 1)
+func (s *Scores) countHack(end rollout.State) {
+	if hack := end.Hack(); hack != nil {
+		count(&s.Hacks, hack.Name, 1)
 	}
 }
 

@@ -1,11 +1,34 @@
 package tally
 
 import (
+	"cmp"
 	"slices"
 
 	"focus/internal/turn/foldnotes"
 	"focus/rollout"
 )
+
+// Folding says what the context managers have done. The warnings about folds and about repeated tokens read it.
+type Folding struct {
+	// Folds has the effect of the rewrites of the context.
+	Folds Folds `json:"folds,omitzero"`
+	// Notes has the result of the check of their notes.
+	Notes Notes `json:"notes,omitzero"`
+	// UnusedSummaries has what the model has written in the background in vain.
+	UnusedSummaries UnusedSummaries `json:"unused_summaries,omitzero"`
+	// RowTokens has the size of the rows.
+	RowTokens RowTokens `json:"row_tokens,omitzero"`
+	// FirstBadNotes quotes bad notes. It is not stored.
+	FirstBadNotes string `json:"-"`
+}
+
+func (f *Folding) add(o *Folding) {
+	f.Folds.add(o.Folds)
+	f.Notes.add(o.Notes)
+	f.UnusedSummaries.add(o.UnusedSummaries)
+	f.RowTokens.add(o.RowTokens)
+	f.FirstBadNotes = cmp.Or(f.FirstBadNotes, o.FirstBadNotes)
+}
 
 // Folds counts the rewrites of the context in the rollouts that have ended. A fold that branches share counts once.
 type Folds struct {

@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// Limits counts the rollouts that a limit of the job has ended between two replies. [Tally].Cut and CutInFold have
+// Limits counts the rollouts that a limit of the job has ended between two replies. [Ends].Cut and CutInFold have
 // those that ended in a reply or at a fold.
 type Limits struct {
 	// Ended counts them by their limit. A rollout that was told to answer, because no step was left, is among them.
@@ -63,7 +63,7 @@ func (c *Counters) Limit(s rollout.State, maxSteps int) {
 	invalid, firstInvalid := invalidCallsOf(&s, limit)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.t.First.InvalidCall = cmp.Or(c.t.First.InvalidCall, firstInvalid)
+	c.t.FirstInvalidCall = cmp.Or(c.t.FirstInvalidCall, firstInvalid)
 	if s.CutReplies() > 0 && s.Last().Finish == rollout.FinishLength {
 		if lacksTokensAtEnd(&s) {
 			c.t.Limits.CutShort++

@@ -33,6 +33,22 @@ func rankOf(key string) int {
 	return slices.IndexFunc([]string{ofReward, ofEnv, ofMeans, ofSums}, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
+// Reported has the numbers that rewards and environments report beside their scores.
+type Reported struct {
+	// Metrics has the other numbers of the rewards and the environment. MoreMetrics says that there were over
+	// [MaxMetrics] names.
+	Metrics     map[string]MetricCount `json:"metrics,omitempty"`
+	MoreMetrics bool                   `json:"more_metrics,omitempty"`
+}
+
+func (r *Reported) add(o *Reported) {
+	for name, c := range o.Metrics {
+		r.metric(name, c)
+	}
+	r.MoreMetrics = r.MoreMetrics || o.MoreMetrics
+	r.trimMetrics()
+}
+
 // MetricCount adds up a number that a reward or the environment reports.
 type MetricCount struct {
 	// Rollouts counts those that have the number, and Sum adds up their last values.
@@ -52,8 +68,8 @@ type Mean struct {
 }
 
 // Means returns the means of all metrics, in the order of [CompareMetrics].
-func (t Tally) Means() (out []Mean) {
-	for name, c := range t.Metrics {
+func (r Reported) Means() (out []Mean) {
+	for name, c := range r.Metrics {
 		n := float64(c.Rollouts)
 		out = append(out, Mean{name, c.Sum / n, c.Rollouts})
 		// A number that each rollout has once, such as one of get_reward, would give three equal charts.
@@ -67,13 +83,13 @@ func (t Tally) Means() (out []Mean) {
 }
 
 // countMetrics counts the numbers of a rollout that has ended.
-func (t *Tally) countMetrics(s rollout.State) {
+func (r *Reported) countMetrics(s rollout.State) {
 	for _, p := range s.Parts {
 		if p.Failure != nil {
 			continue
 		}
 		for key, value := range scoring.MetricsBeside(p.Extra).Usable() {
-			t.metric(ofReward+p.Name+"/"+key, MetricCount{Rollouts: 1, Sum: value})
+			r.metric(ofReward+p.Name+"/"+key, MetricCount{Rollouts: 1, Sum: value})
 		}
 	}
 	own := map[string]MetricCount{}
@@ -88,41 +104,33 @@ func (t *Tally) countMetrics(s rollout.State) {
 	}
 	for key, c := range own {
 		c.MeanSum = c.StepSum / float64(c.Steps)
-		t.metric(ofEnv+key, c)
+		r.metric(ofEnv+key, c)
 	}
-	t.trimMetrics()
+	r.trimMetrics()
 }
 
-func (t *Tally) addMetrics(o *Tally) {
-	for name, c := range o.Metrics {
-		t.metric(name, c)
+func (r *Reported) metric(name string, c MetricCount) {
+	if r.Metrics == nil {
+		r.Metrics = map[string]MetricCount{}
 	}
-	t.MoreMetrics = t.MoreMetrics || o.MoreMetrics
-	t.trimMetrics()
-}
-
-func (t *Tally) metric(name string, c MetricCount) {
-	if t.Metrics == nil {
-		t.Metrics = map[string]MetricCount{}
-	}
-	o := t.Metrics[name]
-	t.Metrics[name] = MetricCount{
+	o := r.Metrics[name]
+	r.Metrics[name] = MetricCount{
 		Rollouts: o.Rollouts + c.Rollouts, Sum: o.Sum + c.Sum,
 		Steps: o.Steps + c.Steps, StepSum: o.StepSum + c.StepSum, MeanSum: o.MeanSum + c.MeanSum,
 	}
 }
 
 // trimMetrics keeps the names that most rollouts have, so that `acc` outlives names such as `test_8f3a`.
-func (t *Tally) trimMetrics() {
-	if len(t.Metrics) <= MaxMetrics {
+func (r *Reported) trimMetrics() {
+	if len(r.Metrics) <= MaxMetrics {
 		return
 	}
-	names := slices.SortedFunc(maps.Keys(t.Metrics), func(a, b string) int {
-		x, y := t.Metrics[a], t.Metrics[b]
+	names := slices.SortedFunc(maps.Keys(r.Metrics), func(a, b string) int {
+		x, y := r.Metrics[a], r.Metrics[b]
 		return cmp.Or(y.Rollouts-x.Rollouts, rankOf(a)-rankOf(b), y.Steps-x.Steps, len(a)-len(b), cmp.Compare(a, b))
 	})
 	for _, name := range names[MaxMetrics:] {
-		delete(t.Metrics, name)
+		delete(r.Metrics, name)
 	}
-	t.MoreMetrics = true
+	r.MoreMetrics = true
 }

@@ -88,12 +88,12 @@ func (c *Counters) countNotes(ctx context.Context, task *rollout.Task, n foldche
 	if n.Discarded {
 		c.t.Notes.Discarded++
 	}
-	if c.t.First.Notes != "" {
+	if c.t.FirstBadNotes != "" {
 		return
 	}
-	c.t.First.Notes = fmt.Sprintf("in task %q: %s", task.ID, shortened(ctx, n.Text))
+	c.t.FirstBadNotes = fmt.Sprintf("in task %q: %s", task.ID, shortened(ctx, n.Text))
 	if n.Fault == foldcheck.Rejected && n.Turn.Issue != "" {
-		c.t.First.Notes += ", rejected with " + shortened(ctx, n.Turn.Issue)
+		c.t.FirstBadNotes += ", rejected with " + shortened(ctx, n.Turn.Issue)
 	}
 }
 

@@ -6,11 +6,6 @@ import (
 	"focus/rollout"
 )
 
-// EndedAtFold returns the number of rollouts that could not go on from a fold.
-func (t Tally) EndedAtFold() int {
-	return t.Stops[rollout.StopFoldFailed] + t.Stops[rollout.StopFoldStuck]
-}
-
 // Obstacle says what has kept most rollouts from a proper answer, so that no advice blames their reward. It is
 // empty if nothing has.
 func (t Tally) Obstacle() string {

@@ -5,6 +5,25 @@ import (
 	"math"
 )
 
+// Gradient says what the advantages can teach a trainer. The warnings about waste and bias read it.
+type Gradient struct {
+	// Shapes says how well those trees use their sampling.
+	Shapes Shapes `json:"tree_shapes,omitzero"`
+	// Twins says where the rewards of `search: pairs` are decided.
+	Twins Twins `json:"twins,omitzero"`
+	// Scales has the ranges of the groups that GRPO has divided.
+	Scales Scales `json:"reward_ranges,omitempty"`
+	// Risks counts the groups with each possible cause of a biased gradient.
+	Risks map[Risk]int `json:"bias_risks,omitempty"`
+}
+
+func (g *Gradient) add(o *Gradient) {
+	g.Shapes.add(o.Shapes)
+	g.Twins.add(o.Twins)
+	sum((*map[int]int)(&g.Scales), o.Scales)
+	sum(&g.Risks, o.Risks)
+}
+
 // Shapes says how much of their sampling the trees of a run put to use. It has only trees with a trained rollout,
 // and no plain groups.
 type Shapes struct {

@@ -9,15 +9,15 @@ func (c *Counters) SubAgents(stops []rollout.StopReason) {
 	c.t.countSubAgents(stops)
 }
 
-func (t *Tally) countSubAgents(stops []rollout.StopReason) {
+func (e *Ends) countSubAgents(stops []rollout.StopReason) {
 	for _, stop := range stops {
-		count(&t.SubAgents, stop, 1)
+		count(&e.SubAgents, stop, 1)
 	}
 }
 
 // SubAgentCount returns the number of sub-agents that have ended.
-func (t Tally) SubAgentCount() (all int) {
-	for _, n := range t.SubAgents {
+func (e Ends) SubAgentCount() (all int) {
+	for _, n := range e.SubAgents {
 		all += n
 	}
 	return all

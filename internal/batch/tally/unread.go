@@ -11,6 +11,41 @@ import (
 	"focus/rollout"
 )
 
+// Parsing says how well the model has written its replies. The warning about unread calls reads it.
+type Parsing struct {
+	// Calls counts the complete replies with a tool call. Unread counts the replies among them that the parser could
+	// not read.
+	Calls  int `json:"replies_with_calls"`
+	Unread int `json:"replies_with_calls_unread"`
+	// Malformed is the part of Unread that no other parser reads either.
+	Malformed int `json:"replies_with_calls_malformed,omitempty"`
+	// EmptyReplies counts the replies to the task that have neither a text nor a call.
+	EmptyReplies int `json:"empty_replies,omitempty"`
+	// Visible counts the mistakes of the policy, about which it got a message, and [CallInFold].
+	Visible map[string]int `json:"failures_shown_to_policy"`
+	// Accepted counts the calls that only ran because of a leniency, by its name.
+	Accepted map[rollout.Leniency]int `json:"calls_accepted_by_leniency,omitempty"`
+	// FirstUnread is a reply with a call that only the parser Dialect can read, and FirstMalformed one that no parser
+	// reads. They are not stored.
+	FirstUnread    string `json:"-"`
+	Dialect        string `json:"-"`
+	FirstMalformed string `json:"-"`
+}
+
+func (p *Parsing) add(o *Parsing) {
+	p.Calls += o.Calls
+	p.Unread += o.Unread
+	p.Malformed += o.Malformed
+	p.EmptyReplies += o.EmptyReplies
+	sum(&p.Visible, o.Visible)
+	sum(&p.Accepted, o.Accepted)
+	if p.FirstUnread == "" {
+		p.FirstUnread = o.FirstUnread
+		p.Dialect = o.Dialect
+	}
+	p.FirstMalformed = cmp.Or(p.FirstMalformed, o.FirstMalformed)
+}
+
 // A parser that does not fit the model reads none of its calls, and one that fits reads nearly
 // all.
 const (
@@ -44,11 +79,11 @@ func (c *Counters) Read(ctx context.Context, turns []*rollout.Turn, decode func(
 // countUnread counts a reply that the parser of dialect would read, or none if that is empty.
 func (c *Counters) countUnread(ctx context.Context, t *rollout.Turn, decode func([]rollout.TokenID) (string, []int), dialect string) {
 	c.t.Unread++
-	c.t.First.Dialect = cmp.Or(c.t.First.Dialect, dialect)
-	example := &c.t.First.Unread
+	c.t.Dialect = cmp.Or(c.t.Dialect, dialect)
+	example := &c.t.FirstUnread
 	if dialect == "" {
 		c.t.Malformed++
-		example = &c.t.First.Malformed
+		example = &c.t.FirstMalformed
 	}
 	if *example == "" {
 		text, _ := decode(t.Sampled())
@@ -57,7 +92,7 @@ func (c *Counters) countUnread(ctx context.Context, t *rollout.Turn, decode func
 }
 
 // MostlyMalformed reports whether another parser would not help with most of the unread calls.
-func (t Tally) MostlyMalformed() bool { return 2*t.Malformed > t.Unread }
+func (p Parsing) MostlyMalformed() bool { return 2*p.Malformed > p.Unread }
 
 // shortened returns a text in quotes, without control characters. It leaves out the middle of a
 // long text, because a call is often at the end.
@@ -71,6 +106,6 @@ func shortened(ctx context.Context, text string) string {
 }
 
 // PoorlyRead reports whether more than a third of the calls could not be read.
-func (t Tally) PoorlyRead() bool {
-	return t.Calls >= enoughCalls && t.Unread*unreadShare > t.Calls
+func (p Parsing) PoorlyRead() bool {
+	return p.Calls >= enoughCalls && p.Unread*unreadShare > p.Calls
 }
