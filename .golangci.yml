@@ -63,7 +63,7 @@ linters:
           |cmd/internal/e2e/jobs/(tail_test|train_test|value_test|view_test|worlds_test)\
           |cmd/internal/e2e/killloop/(large|loop|main)\
           |cmd/internal/e2e/openenv/(job_test)\
-          |agent/batch/(credit|credit_test|estimate|judge|logged_test|order)\
+          |internal/batch/engine/(credit|credit_test|estimate|judge|logged_test|order)\
           |internal/batch/shaping/(shaping)\
           |internal/batch/tally/(tally|unread|unread_test)\
           |internal/batch/unread/(unread|unread_test)\
@@ -72,7 +72,7 @@ linters:
           |cmd/internal/job/(resume_test|reuse|stop_test|teach_test|unread_test|workspace_test)\
           |cmd/internal/job/kinds/(accept|contexts|contexts_test|credit|model|registry|reward|search)\
           |cmd/internal/job/kinds/(search_keys_test|search_kinds|value)\
-          |cmd/internal/job/rundir/(counts|metrics|replace|rundir_test)\
+          |internal/batch/rundir/(counts|metrics|replace|rundir_test)\
           |cmd/internal/job/trial/(actor|check|check_test|considered|games)\
           |context/(append|append_test|base|branch_test|cases_test|doc|docs_test|env_test|errors|example_test|fold)\
           |context/(foldenv|foldexact_test|foldtext|hooks_test|manager|operations|prefix|prefix_test|prefixcut_test)\

@@ -33,7 +33,7 @@ var layers = [][]string{
 	{"bench"},
 	{"agent/batch"},
 	{"cmd/internal/program"},
-	{"cmd/internal/job/order", "cmd/internal/job/rundir", "cmd/internal/job/starts", "cmd/internal/job/trial"},
+	{"cmd/internal/job/order", "internal/batch/rundir", "cmd/internal/job/starts", "cmd/internal/job/trial"},
 	{"cmd/internal/job/method"},
 	{"cmd/internal/job"},
 	{"cmd/internal/training", "cmd/internal/cluster", "cmd/internal/job/kinds"},
@@ -139,7 +139,7 @@ func TestImportsPointDown(t *testing.T) {
 
 // The viewer and the metrics read a run through rundir. Its layer lets it import the engine's tally, and so the engine too.
 func TestTheFolderOfARunKnowsNoEngine(t *testing.T) {
-	rundir, ok := packages(t)["cmd/internal/job/rundir"]
+	rundir, ok := packages(t)["internal/batch/rundir"]
 	require.True(t, ok)
 	assert.NotContains(t, rundir.Imports, "focus/agent/batch")
 }

@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"focus/agent"
-	"focus/agent/batch"
 	"focus/cmd/internal/cli"
 	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/env/reward"
+	"focus/internal/batch/engine"
 	"focus/internal/fault/secret"
 	"focus/search"
 	"focus/search/credit"
@@ -102,7 +102,7 @@ func (j Job) run(ctx context.Context, dir string, log io.Writer) (dataset.Report
 	switch {
 	case errors.Is(err, dataset.ErrHoldsRun):
 		err = cli.WithAdvice(err, advice)
-	case errors.As(err, new(*batch.BrokenError)):
+	case errors.As(err, new(*engine.BrokenError)):
 		err = cli.AdviseJobInGo(err, plan.Out(dir))
 	case sum.Stopped:
 		cause := cmp.Or(err, ctx.Err(), errors.New("some groups were not written"))

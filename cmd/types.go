@@ -1,9 +1,9 @@
 package cmd
 
 import (
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
+	"focus/internal/batch/engine"
 	"focus/search/credit"
 )
 
@@ -16,9 +16,9 @@ type ValueModel = job.ValueModel
 
 type (
 	// Player plays the rollouts of a job in place of the agent loop.
-	Player = batch.Player
+	Player = engine.Player
 	// PlayerAbilities say what else a [Player] can do.
-	PlayerAbilities = batch.Abilities
+	PlayerAbilities = engine.Abilities
 	// Program describes a [Player] that writes its own prompts, has its own tools, and plays each branch to
 	// its end. Its job needs no environment, and the keys that only the agent loop can apply are refused.
 	// The configuration of such a player has the method `Program() cmd.Program`.

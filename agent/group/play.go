@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/events"
 	"focus/internal/batch/wiring"
 	"focus/internal/fault/blame"
@@ -27,7 +27,7 @@ func (p *Player) Play(ctx context.Context, task rollout.Task) (*search.Tree, err
 		return nil, errNotMade
 	}
 	run := &oneTask{task: task}
-	err := batch.Run(ctx, p.engineConfig(task), run, run)
+	err := engine.Run(ctx, p.engineConfig(task), run, run)
 	if run.tree == nil {
 		err = cmp.Or(ctx.Err(), err, run.dropped)
 	} else {
@@ -40,9 +40,9 @@ func (p *Player) Play(ctx context.Context, task rollout.Task) (*search.Tree, err
 }
 
 // engineConfig has no estimator, because [Player.Rows] gets one later.
-func (p *Player) engineConfig(task rollout.Task) batch.Config {
-	return batch.Config{
-		Seed: p.seed, Sources: map[string]*batch.Source{task.Source: p.source}, Strategy: p.strategy, Values: p.values,
+func (p *Player) engineConfig(task rollout.Task) engine.Config {
+	return engine.Config{
+		Seed: p.seed, Sources: map[string]*engine.Source{task.Source: p.source}, Strategy: p.strategy, Values: p.values,
 		Policy: p.policy, Log: replies.InMemory(),
 		Concurrency: wiring.DefaultConcurrency, Retries: wiring.DefaultRetries, OutageWait: &blame.OutageWait{Limit: -1},
 		FlushAfter: func() time.Duration { return 0 },
@@ -72,7 +72,7 @@ func (o *oneTask) Next(context.Context) (rollout.Task, error) {
 
 func (o *oneTask) Done(_ rollout.TaskID, err error) { o.dropped = err }
 
-func (o *oneTask) Write(g batch.Group) error {
+func (o *oneTask) Write(g engine.Group) error {
 	o.tree = g.Tree
 	return nil
 }

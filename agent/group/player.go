@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"focus/agent"
-	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/wiring"
 	"focus/internal/config/unmade"
 	"focus/internal/resume/runseed"
@@ -40,10 +40,10 @@ type Config struct {
 type Player struct {
 	agent    *agent.Agent
 	policy   policy.Policy
-	source   *batch.Source
+	source   *engine.Source
 	strategy search.Strategy
 	// values is nil without [Config].Value.
-	values *batch.Values
+	values *engine.Values
 	seed   runseed.Seed
 	// rootWeight is [credit.Tree].Planned, or 0 if the strategy does not tell its size.
 	rootWeight int
@@ -76,7 +76,7 @@ func New(ctx context.Context, c Config) (*Player, error) {
 		return nil, err
 	}
 	can := c.Agent.Env.Abilities()
-	source := &batch.Source{Player: withoutPrefixes{loop}}
+	source := &engine.Source{Player: withoutPrefixes{loop}}
 	wiring.DescribeSource(source, can)
 	onlyAtRoot := wiring.ForksOnlyAtRoot(strategy, loop.Manager(), wiring.HasOneReply(can, loop))
 	p := &Player{
@@ -96,7 +96,7 @@ func New(ctx context.Context, c Config) (*Player, error) {
 // does not tell [Player.Rows] whether that conversation was reproduced.
 type withoutPrefixes struct{ wiring.Loop }
 
-func (w withoutPrefixes) Abilities() batch.Abilities {
+func (w withoutPrefixes) Abilities() engine.Abilities {
 	can := w.Loop.Abilities()
 	can.Follow = nil
 	return can

@@ -7,8 +7,8 @@ import (
 	"syscall"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 )
 
 // adviceForFolderOfTraining has the advice for the errors for which [advised] would name --resume or --reuse, which

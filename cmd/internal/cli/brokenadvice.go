@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/turn/scoring"
 )
 
@@ -21,7 +21,7 @@ type brokenAdvice struct {
 
 // addTo appends the advice to the stop for broken code. It returns any other error as it is.
 func (a brokenAdvice) addTo(err error) error {
-	broken, ok := errors.AsType[*batch.BrokenError](err)
+	broken, ok := errors.AsType[*engine.BrokenError](err)
 	if !ok {
 		return err
 	}

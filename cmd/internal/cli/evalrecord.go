@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"focus/cmd/internal/cli/evaluate"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training/jobapi"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 )
@@ -82,7 +82,7 @@ func (o evalOptions) checkOut(dir string) error {
 // advised replaces the advice of focus run, which names flags that eval does not have.
 func (o evalOptions) advised(err error, sum job.Summary) error {
 	switch {
-	case errors.As(err, new(*batch.BrokenError)):
+	case errors.As(err, new(*engine.BrokenError)):
 		return o.brokenAdvice().addTo(err)
 	case o.out == "":
 		return err

@@ -15,8 +15,8 @@ import (
 
 	"focus/cmd/internal/cli/export"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/policy"
 )
 

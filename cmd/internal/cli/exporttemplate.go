@@ -11,7 +11,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/cli/export"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/client/hub"
 	"focus/internal/turn/finetune"
 	"focus/policy/render"

@@ -21,15 +21,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/cli/evaluate"
 	"focus/cmd/internal/cli/metrics"
 	"focus/cmd/internal/cluster"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/program"
 	"focus/cmd/internal/training"
 	"focus/cmd/internal/training/jobapi"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/policy"
@@ -323,7 +323,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, plan *job.Plan, 
 	if errors.Is(err, job.ErrOtherCode) {
 		return WithAdvice(err, "Restore it, use a new output folder, or delete the run with replace=True")
 	}
-	if errors.As(err, new(*batch.BrokenError)) {
+	if errors.As(err, new(*engine.BrokenError)) {
 		return brokenAdviceForTraining().addTo(err)
 	}
 	sum.ResumeHelps = resumeHelps(sum, err)

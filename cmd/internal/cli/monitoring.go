@@ -12,7 +12,7 @@ import (
 
 	"focus/cmd/internal/cli/metrics"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/secret"
 )
 

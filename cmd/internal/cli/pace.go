@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/testkit/slowtest"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/term"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 
 	"github.com/stretchr/testify/require"
 )

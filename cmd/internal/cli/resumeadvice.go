@@ -7,9 +7,9 @@ import (
 	"strings"
 	"syscall"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/client/sampler"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -32,7 +32,7 @@ func resumeHelps(sum job.Summary, err error) blame.Resume {
 	case needsFix(err):
 		return blame.ResumeAfterFix
 	}
-	if gaveUp, ok := errors.AsType[*batch.GaveUpError](err); ok {
+	if gaveUp, ok := errors.AsType[*engine.GaveUpError](err); ok {
 		return gaveUp.Resume()
 	}
 	return blame.ResumeAfter(err)
@@ -40,7 +40,7 @@ func resumeHelps(sum job.Summary, err error) blame.Resume {
 
 // needsFix reports whether an error has no verdict of its own, and would come again until the user acts.
 func needsFix(err error) bool {
-	if batch.IsBroken(err) || errors.As(err, new(*job.RefusedError)) || errors.As(err, new(*notice.FatalError)) || isOfDisk(err) {
+	if engine.IsBroken(err) || errors.As(err, new(*job.RefusedError)) || errors.As(err, new(*notice.FatalError)) || isOfDisk(err) {
 		return true
 	}
 	return wrapsAny(err, job.ErrBadRow, job.ErrNewReply, policy.ErrNoPictures, policy.ErrEcho)

@@ -17,11 +17,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/cluster"
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
+	"focus/internal/batch/engine"
 	"focus/internal/fault/blame"
 	"focus/internal/testkit/slowtest"
 )
@@ -134,8 +134,8 @@ func TestEachEndOfARunHasAnAnswer(t *testing.T) {
 		{"refused in the middle", stopped, job.Refused(io.EOF), blame.ResumeAfterFix, "--resume helps only after"},
 		{"a full disk", stopped, syscall.ENOSPC, blame.ResumeAfterFix, "when the disk can be written to again"},
 		{"a bad row", stopped, job.ErrBadRow, blame.ResumeAfterFix, "--resume --set tasks.skip_bad_rows"},
-		{"refused requests", stopped, &batch.GaveUpError{Refused: 3, Last: typo}, blame.ResumeAfterFix, "--resume helps only after"},
-		{"failures of several kinds", stopped, &batch.GaveUpError{Mixed: true, Last: typo}, blame.ResumeUnknown, "cannot tell"},
+		{"refused requests", stopped, &engine.GaveUpError{Refused: 3, Last: typo}, blame.ResumeAfterFix, "--resume helps only after"},
+		{"failures of several kinds", stopped, &engine.GaveUpError{Mixed: true, Last: typo}, blame.ResumeUnknown, "cannot tell"},
 		{"any other error", stopped, io.EOF, blame.ResumeUnknown, "cannot tell"},
 	} {
 		c.sum.ResumeHelps = resumeHelps(c.sum, c.err)
@@ -169,8 +169,8 @@ func TestBrokenCodeOnAWorkerStopsTheJobUntilItHasOnError(t *testing.T) {
 	}
 
 	err := runWith(`""`)
-	require.True(t, batch.IsBroken(err), "%v", err)
+	require.True(t, engine.IsBroken(err), "%v", err)
 	assert.Regexp(t, `(?s)on worker .*no number.*The reply was "4"`, err.Error())
 	// The worker has got the new key. It now gives up only because the reward has never worked.
-	assert.ErrorAs(t, runWith("skip"), new(*batch.GaveUpError))
+	assert.ErrorAs(t, runWith("skip"), new(*engine.GaveUpError))
 }

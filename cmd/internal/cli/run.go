@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/cluster"
 	"focus/cmd/internal/job"
+	"focus/internal/batch/engine"
 	"focus/policy"
 )
 
@@ -158,14 +158,14 @@ func outcome(ctx context.Context, dir string, sum job.Summary, err error) error 
 	switch {
 	case errors.Is(err, job.ErrStopped):
 		return &exit{ExitInterrupt, err}
-	case batch.IsBroken(err):
+	case engine.IsBroken(err):
 		return &exit{ExitNoScore, err}
-	case errors.As(err, new(*batch.BrokenError)):
+	case errors.As(err, new(*engine.BrokenError)):
 		return &exit{ExitGaveUp, err} // the service of a reward may work again
 	case errors.Is(err, policy.ErrNoPictures):
 		// It is refused in the middle of a run too, because a resumed run would stop again.
 		return refused(advised(err, dir, sum))
-	case errors.As(err, new(*batch.GaveUpError)):
+	case errors.As(err, new(*engine.GaveUpError)):
 		return &exit{ExitGaveUp, advised(err, dir, sum)}
 	case errors.As(err, new(*job.RefusedError)), errors.As(err, new(*job.OutputError)):
 		return refused(advised(err, dir, sum))

@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
@@ -74,7 +74,7 @@ func (o runOptions) runForPython(c *cobra.Command, r *job.Registry, file string)
 			events.log.log(slog.LevelError, events.secrets.Scrub(p.withOut(err.Error(), dir)))
 		}
 		key := "error"
-		if batch.IsBroken(err) {
+		if engine.IsBroken(err) {
 			key = "no_score"
 		}
 		events.say(key, p.withOut(err.Error(), dir))

@@ -12,8 +12,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/cli/view"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/client/hub"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"

@@ -3,7 +3,7 @@ package cli
 import (
 	"time"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/host/account"
 )
 

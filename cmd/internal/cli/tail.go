@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/text/figures"
 )
 

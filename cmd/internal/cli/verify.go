@@ -12,8 +12,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

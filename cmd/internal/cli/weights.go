@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/cli/metrics"
 	"focus/cmd/internal/cluster"
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
@@ -84,7 +84,7 @@ func work(ctx context.Context, o cluster.WorkerConfig) error {
 		return &exit{ExitInterrupt, nil}
 	case errors.Is(err, policy.ErrNoPictures):
 		return refused(err)
-	case errors.Is(err, cluster.ErrNoOwner), errors.As(err, new(*batch.GaveUpError)):
+	case errors.Is(err, cluster.ErrNoOwner), errors.As(err, new(*engine.GaveUpError)):
 		return &exit{ExitGaveUp, err}
 	}
 	return &exit{ExitBroke, err}

@@ -1,6 +1,6 @@
 package cluster
 
-import "focus/cmd/internal/job/rundir"
+import "focus/internal/batch/rundir"
 
 // Activity is what a worker does now. The zero value is a worker that waits for a coordinator.
 type Activity struct {

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/training"
 	"focus/dataset"
+	"focus/internal/batch/engine"
 	"focus/internal/fault/blame"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
@@ -198,7 +198,7 @@ func TestTheJobGivesUpWithItsLastWorker(t *testing.T) {
 		return nil, blame.Mark(blame.Job, errors.New("a package is missing"))
 	})
 	got, err := run.wait()
-	assert.ErrorAs(t, err, new(*batch.GaveUpError))
+	assert.ErrorAs(t, err, new(*engine.GaveUpError))
 	assert.ErrorContains(t, err, "a package is missing")
 	assert.Equal(t, blame.ResumeAfterFix, blame.ResumeAfter(err))
 	assert.Zero(t, got.Groups)

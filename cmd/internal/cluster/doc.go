@@ -15,7 +15,7 @@
 //  5. A task is only called failed after workers have died that played nothing else.
 //  6. Every call may be repeated.
 //  7. A task whose group has a failure is first played on other workers, because the machine may be the cause.
-//     Then an [batch.Breaker] over the results of all workers decides, as on one machine, whether the group
+//     Then an [engine.Breaker] over the results of all workers decides, as on one machine, whether the group
 //     is written or the job gives up. The job also gives up if tasks have ended well only on workers that are gone.
 //  8. The owner only divides the servers among the workers. Their policies admit the requests.
 //  9. The owner makes no sandbox. It asks a worker for each check of rows that needs one.

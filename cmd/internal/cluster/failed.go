@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 
@@ -23,7 +23,7 @@ const (
 
 // failedGroup is a group with a failure that is not written yet.
 type failedGroup struct {
-	batch.Group
+	engine.Group
 	// from has played this group, and tried has all workers on which the task has failed.
 	from  *rundir.Worker
 	tried map[*rundir.Worker]bool
@@ -33,19 +33,19 @@ type failedGroup struct {
 
 // source has the breaker of a source, and the workers on which one of its tasks has ended well.
 type source struct {
-	*batch.Breaker[rollout.TaskID]
+	*engine.Breaker[rollout.TaskID]
 	proven map[*rundir.Worker]bool
 }
 
 // recordResult takes in a worker's group, and reports whether it can be written at once. The caller holds the lock.
-func (p *ownerRun) recordResult(m *member, g batch.Group) bool {
+func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 	key := g.Task.Key()
 	s := p.sources[g.Task.Source]
 	f := p.failed[key]
 	if f != nil { // the breaker counts the failures of a task once
 		g.Results.Plays.Failed, g.Results.Rewards.Failed = 0, 0
 		g.Results.Searches.Failed, g.Results.Credit.Failed = 0, 0
-		g.Results.Plays.Refused = batch.Refusals{}
+		g.Results.Plays.Refused = engine.Refusals{}
 	} else {
 		s.Groups++
 	}
@@ -144,7 +144,7 @@ func (p *ownerRun) due(now time.Time) (due []*failedGroup, err error) {
 	if len(triedByAll) < len(p.tasks) || len(p.live()) == 0 {
 		p.lastBusy = now
 	}
-	idle := p.lastBusy.Before(now) && (p.feedEnded || now.Sub(p.lastBusy) >= batch.RestTime)
+	idle := p.lastBusy.Before(now) && (p.feedEnded || now.Sub(p.lastBusy) >= engine.RestTime)
 	for _, s := range p.sources {
 		for _, key := range s.Due() {
 			if f := p.failed[key]; f != nil { // otherwise another worker has played the task well
@@ -163,7 +163,7 @@ func (p *ownerRun) due(now time.Time) (due []*failedGroup, err error) {
 		machineSuspected := p.GiveUp.After >= 0 && len(s.proven) > 0 && !s.proven[f.from]
 		switch {
 		case machineSuspected && idle:
-			err = &batch.GaveUpError{InARow: adviser.ReportOf(f.Report).Count.Finished, Last: f.Failure}
+			err = &engine.GaveUpError{InARow: adviser.ReportOf(f.Report).Count.Finished, Last: f.Failure}
 		case machineSuspected:
 			// The group waits. Its worker may yet prove itself, or another one may join.
 		case f.due || idle:

@@ -8,20 +8,20 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
 
 func TestTheOwnerDecidesAboutFailures(t *testing.T) {
-	good, bad := batch.Streak{Good: 2}, batch.Streak{Failed: 2}
-	results := map[byte]batch.Results{'+': {Plays: good, Rewards: good, Searches: good}, '-': {Plays: bad}, '0': {Plays: good, Rewards: bad}}
-	results['r'] = batch.Results{Plays: batch.Streak{Good: 1, Refused: batch.Refusals{Count: 1}}, Rewards: good}
-	results['c'] = batch.Results{Plays: good, Rewards: good, Credit: bad}
-	results['s'] = batch.Results{Searches: bad}
+	good, bad := engine.Streak{Good: 2}, engine.Streak{Failed: 2}
+	results := map[byte]engine.Results{'+': {Plays: good, Rewards: good, Searches: good}, '-': {Plays: bad}, '0': {Plays: good, Rewards: bad}}
+	results['r'] = engine.Results{Plays: engine.Streak{Good: 1, Refused: engine.Refusals{Count: 1}}, Rewards: good}
+	results['c'] = engine.Results{Plays: good, Rewards: good, Credit: bad}
+	results['s'] = engine.Results{Searches: bad}
 	const givesUp = -1
 	for _, c := range []struct {
 		name string
@@ -52,9 +52,9 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p := &ownerRun{Owner: NewOwner(Config{}), feedEnded: true}
 			p.Concurrency, p.Strategy.Rollouts = 2, 2
-			p.sources[""] = source{batch.NewBreaker[rollout.TaskID](batch.GiveUp{After: 100}, batch.Earlier{}), map[*rundir.Worker]bool{}}
+			p.sources[""] = source{engine.NewBreaker[rollout.TaskID](engine.GiveUp{After: 100}, engine.Earlier{}), map[*rundir.Worker]bool{}}
 			for _, step := range c.steps {
-				g := batch.Group{Task: rollout.Task{ID: rollout.TaskID(step[1:2])}, Results: results[step[2]]}
+				g := engine.Group{Task: rollout.Task{ID: rollout.TaskID(step[1:2])}, Results: results[step[2]]}
 				m := p.join(hello{Member: step[:1], Name: step[:1]}, time.Now())
 				p.add(g.Task)
 				p.tasks[g.Task.Key()].streamed = step[3:] == "~"
@@ -80,17 +80,17 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 
 func TestTheOwnerOfATrainingGivesUpAfterFourBadTasks(t *testing.T) {
 	p := &ownerRun{Owner: NewOwner(Config{})}
-	p.sources[""] = source{batch.NewBreaker[rollout.TaskID](batch.GiveUp{After: 100}, batch.Earlier{}), map[*rundir.Worker]bool{}}
-	broke := batch.Results{Plays: batch.Streak{Good: 2}, Rewards: batch.Streak{Failed: 2}}
+	p.sources[""] = source{engine.NewBreaker[rollout.TaskID](engine.GiveUp{After: 100}, engine.Earlier{}), map[*rundir.Worker]bool{}}
+	broke := engine.Results{Plays: engine.Streak{Good: 2}, Rewards: engine.Streak{Failed: 2}}
 	for _, id := range []rollout.TaskID{"1", "2", "3", "4"} {
 		assert.NoError(t, p.atRest(), "before task %s", id)
-		g := batch.Group{Task: rollout.Task{ID: id}, Results: broke, Failure: &rollout.Failure{}}
+		g := engine.Group{Task: rollout.Task{ID: id}, Results: broke, Failure: &rollout.Failure{}}
 		p.add(g.Task)
 		for _, name := range []string{"a", "b"} {
 			p.recordResult(p.join(hello{Member: name, Name: name}, time.Now()), g)
 		}
 	}
-	assert.ErrorAs(t, p.atRest(), new(*batch.GaveUpError))
+	assert.ErrorAs(t, p.atRest(), new(*engine.GaveUpError))
 }
 
 func TestAFailureOfAnIdleWorkerIsPlayedElsewhere(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 
@@ -27,7 +27,7 @@ type entry struct {
 	outages int
 	// neverScored says that it was played before and never got a reward. So it says nothing about a worker.
 	neverScored bool
-	// streamed is the answer of [batch.Config.Streamed].
+	// streamed is the answer of [engine.Config.Streamed].
 	streamed bool
 	// deaths are the workers that were lost with it and have not come back.
 	deaths map[*member]bool

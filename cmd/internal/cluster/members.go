@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -135,9 +135,9 @@ func (o *Owner) noteStatus(m *member, s status) {
 	}
 }
 
-func gaveUp(v blame.Verdict, cause, detail string) *batch.GaveUpError {
+func gaveUp(v blame.Verdict, cause, detail string) *engine.GaveUpError {
 	last := &failure{Cause: cause, Detail: detail, Verdict: v}
-	return &batch.GaveUpError{Last: last.restored()}
+	return &engine.GaveUpError{Last: last.restored()}
 }
 
 // warn gives a warning of the job once.

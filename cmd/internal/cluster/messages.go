@@ -4,12 +4,12 @@ import (
 	"errors"
 	"time"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -72,7 +72,7 @@ const (
 // status is what a worker reports, about once a second.
 type status struct {
 	Member, Host, State, Reason string
-	// Verdict says who is to blame for Reason, and Mixed is copied from its [batch.GaveUpError].
+	// Verdict says who is to blame for Reason, and Mixed is copied from its [engine.GaveUpError].
 	Verdict blame.Verdict
 	Mixed   bool
 	// Unchecked says that the reason is a [job.UncheckedError].
@@ -80,7 +80,7 @@ type status struct {
 	// NoPictures says that it is [policy.ErrNoPictures].
 	NoPictures bool
 	// Broken is set if the worker has left because the user's code gave no score.
-	Broken *batch.BrokenError
+	Broken *engine.BrokenError
 	// Epoch is the epoch of the last orders that the worker has carried out.
 	Epoch    int
 	Progress rundir.Progress
@@ -156,7 +156,7 @@ type work struct {
 	Broken  bool
 	Replies replies.Entries
 	// Memory is what earlier groups have left for the task's group.
-	Memory batch.Memory
+	Memory engine.Memory
 	// Opening is for a worker that has not opened the task's source yet.
 	Opening job.Opening
 	// Readable is [job.Live.Readable] of the owner.
@@ -174,8 +174,8 @@ type result struct {
 	Unplayed string
 	Report   adviser.Report
 	Replies  replies.Entries
-	Results  batch.Results
-	Applied  []batch.Applied
+	Results  engine.Results
+	Applied  []engine.Applied
 	Failure  *failure
 	// Warnings has the warning of the worker that stops the job, if there is one.
 	Warnings []notice.Warning

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/text/lazyregexp"
 )
 

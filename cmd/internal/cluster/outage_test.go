@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
+	"focus/internal/batch/engine"
 	"focus/internal/fault/blame"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -75,7 +75,7 @@ func TestTheWaitOfANewWorkerEnds(t *testing.T) {
 	}
 	require.ErrorAs(t, failing(errors.New("it has another tokenizer")), new(UnfitError))
 	err := failing(blame.Mark(blame.Gone, errors.New("connection refused")))
-	require.ErrorAs(t, err, new(*batch.GaveUpError))
+	require.ErrorAs(t, err, new(*engine.GaveUpError))
 	require.ErrorContains(t, err, "run.outage_wait")
 	_, err = run.wait()
 	require.ErrorContains(t, err, "connection refused")

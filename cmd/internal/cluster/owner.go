@@ -13,8 +13,8 @@ import (
 
 	"focus/cmd/internal/cluster/queue"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/turn/picture"
 )

@@ -14,9 +14,9 @@ import (
 	"sync"
 	"time"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
@@ -40,7 +40,7 @@ type ownerRun struct {
 	// err ends the run.
 	err error
 	// lost counts the groups that outages have cost.
-	lost batch.GaveUpError
+	lost engine.GaveUpError
 	// lastBusy is the last time at which a task was left to play.
 	lastBusy time.Time
 
@@ -59,7 +59,7 @@ func (o *Owner) Play(ctx context.Context, s job.Shared) error {
 	p := &ownerRun{Owner: o, Shared: s, wrote: make(alarm, 1), written: map[rollout.TreeID]bool{}, urlsFile: o.job.Plan.PolicyKey("urls_file").String()}
 	maps.Copy(p.written, s.Trees())
 	for name := range s.Sources {
-		o.sources[name] = source{batch.NewBreaker[rollout.TaskID](s.GiveUp, s.Before[name]), map[*rundir.Worker]bool{}}
+		o.sources[name] = source{engine.NewBreaker[rollout.TaskID](s.GiveUp, s.Before[name]), map[*rundir.Worker]bool{}}
 	}
 	serving, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
@@ -190,7 +190,7 @@ func (p *ownerRun) finish() (err error) {
 		}
 	})
 	for _, key := range left {
-		p.Feed.Done(key, batch.ErrDropped)
+		p.Feed.Done(key, engine.ErrDropped)
 	}
 	return err
 }
@@ -218,7 +218,7 @@ func (p *ownerRun) offerAll(ctx context.Context) {
 			return
 		}
 		if err := p.storePictures(task); err != nil {
-			p.Feed.Done(task.Key(), batch.ErrDropped)
+			p.Feed.Done(task.Key(), engine.ErrDropped)
 			p.fail(err)
 			return
 		}

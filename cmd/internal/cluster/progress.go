@@ -3,7 +3,7 @@ package cluster
 import (
 	"slices"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/policy"
 )
 

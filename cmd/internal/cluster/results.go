@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
@@ -88,7 +88,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 	}
 	p.takeWarnings(r.Warnings)
 	p.Log.Import(task.Key(), r.Replies)
-	g := batch.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Report: new(r.Report), Results: r.Results, Failure: r.Failure.restored()}
+	g := engine.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Report: new(r.Report), Results: r.Results, Failure: r.Failure.restored()}
 	g.Applied = r.Applied
 	writeNow := false
 	p.change(func() { writeNow = p.recordResult(m, g) })
@@ -102,7 +102,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 }
 
 // writeFrom counts and writes the group of a worker. The caller holds p.writing.
-func (p *ownerRun) writeFrom(w *rundir.Worker, g batch.Group) error {
+func (p *ownerRun) writeFrom(w *rundir.Worker, g engine.Group) error {
 	count := &adviser.ReportOf(g.Report).Count
 	p.Adviser.Count.Add(count)
 	if err := p.write(g); err != nil {
@@ -136,7 +136,7 @@ func (p *ownerRun) checkRows(rows dataset.Rows, t rollout.Task) error {
 }
 
 // write gives a group to the sink. The caller holds p.writing.
-func (p *ownerRun) write(g batch.Group) error {
+func (p *ownerRun) write(g engine.Group) error {
 	key := g.Task.Key()
 	p.Log.Forget(key) // so that Finish counts no replies as unused: the worker has counted them
 	p.Log.Finish(key)
@@ -175,7 +175,7 @@ func (p *ownerRun) writeFailed(key rollout.TaskID) {
 	}
 	rows, err := dataset.Build(tree)
 	if err == nil {
-		err = p.write(batch.Group{Task: e.Task, Rows: rows, Report: &adviser.Report{Count: p.Adviser.Count.End(count)}})
+		err = p.write(engine.Group{Task: e.Task, Rows: rows, Report: &adviser.Report{Count: p.Adviser.Count.End(count)}})
 	}
 	p.fail(err)
 }
@@ -218,7 +218,7 @@ func (p *ownerRun) takeBack(ctx context.Context, r returned) (none, error) {
 		// The task is not written with its failed rollouts, so that it can be played when the outage is over.
 		if e.outages >= maxOutages {
 			lost = blame.Failure(r.Verdict, "worker "+m.worker.Name, errors.New(r.Outage))
-			p.lost = batch.GaveUpError{Lost: p.lost.Lost + 1, Last: lost}
+			p.lost = engine.GaveUpError{Lost: p.lost.Lost + 1, Last: lost}
 			p.remove(key)
 		}
 	})

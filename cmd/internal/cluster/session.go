@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -82,7 +82,7 @@ func (s *session) run(parent context.Context) error {
 	}
 	s.leave(parent, err)
 	// The coordinator stops the job. The worker stays, so that it is there when the job is resumed with on_error.
-	if errors.As(err, new(*batch.BrokenError)) {
+	if errors.As(err, new(*engine.BrokenError)) {
 		s.notify("worker %s has %v", s.Name, err)
 		err = nil
 	}
@@ -209,7 +209,7 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 		}
 		time.AfterFunc(shutdownTimeout, cancel)
 	})
-	err := batch.Run(j.Plan.Hiding(ctx), c, t, t)
+	err := engine.Run(j.Plan.Hiding(ctx), c, t, t)
 	// Python code shows only in a rollout that it needs a sandbox. The owner then waits for a better worker.
 	if pysandbox.Unavailable(err) {
 		err = UnfitError{err}
@@ -227,13 +227,13 @@ func (s *session) leave(ctx context.Context, why error) {
 	s.Replies.Asked += last.Progress.Replies.Asked
 	s.Replies.Replayed += last.Progress.Replies.Replayed
 	last.State = stateLeft
-	last.Broken, _ = errors.AsType[*batch.BrokenError](why)
+	last.Broken, _ = errors.AsType[*engine.BrokenError](why)
 	if why != nil && last.Broken == nil {
 		last.State = stateFailed
 		last.Verdict = blame.Of(why)
 		last.Reason = secret.Of(ctx).Scrub(why.Error())
 	}
-	if e, ok := errors.AsType[*batch.GaveUpError](why); ok {
+	if e, ok := errors.AsType[*engine.GaveUpError](why); ok {
 		last.Mixed = e.Mixed
 	}
 	last.NoPictures = errors.Is(why, policy.ErrNoPictures)

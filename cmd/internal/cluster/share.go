@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/text/lazyregexp"
 )
 
@@ -56,10 +56,10 @@ func shareOf(m *member, live []*member) share {
 	return out
 }
 
-// demand implements [batch.Config].Demand.
-func (s *session) demand() batch.Demand {
+// demand implements [engine.Config].Demand.
+func (s *session) demand() engine.Demand {
 	// Until the owner has said how many workers there are, this one must not take the tasks of all.
-	return batch.Demand{Workers: cmp.Or(int(s.workers.Load()), math.MaxInt32)}
+	return engine.Demand{Workers: cmp.Or(int(s.workers.Load()), math.MaxInt32)}
 }
 
 // useShare tells the policy its share of the servers. A job that runs beside the main job uses the main job's share.

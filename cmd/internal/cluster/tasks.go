@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/cluster/queue"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/secret"
 	"focus/internal/resume/replies"
@@ -34,7 +34,7 @@ type tasks struct {
 	tickets  map[rollout.TaskID]queue.Ticket
 	extended time.Time
 	// memories has [work].Memory of the tasks that play.
-	memories map[rollout.TaskID]batch.Memory
+	memories map[rollout.TaskID]engine.Memory
 	// period counts the calls of [tasks.tidy]. takenIn has the period in which each ticket was taken.
 	period  int
 	takenIn map[rollout.TaskID]int
@@ -43,11 +43,11 @@ type tasks struct {
 func newTasks(playing, sending context.Context, s *session, j *workerJob) *tasks {
 	return &tasks{
 		s: s, job: j, playing: playing, sending: sending, log: j.Engine.Log, taker: queue.Taker{Queue: s.queue}, extended: time.Now(),
-		tickets: map[rollout.TaskID]queue.Ticket{}, memories: map[rollout.TaskID]batch.Memory{}, takenIn: map[rollout.TaskID]int{},
+		tickets: map[rollout.TaskID]queue.Ticket{}, memories: map[rollout.TaskID]engine.Memory{}, takenIn: map[rollout.TaskID]int{},
 	}
 }
 
-// Next implements [batch.Feed].
+// Next implements [engine.Feed].
 func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 	err := t.await(ctx, func() bool { return !t.alone || len(t.tickets) == 0 })
 	for err == nil {
@@ -82,7 +82,7 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 		}
 		switch {
 		case err != nil:
-			t.Done(key, batch.ErrDropped)
+			t.Done(key, engine.ErrDropped)
 		case v == returnLater:
 			t.drop(key).Return(t.s.welcome.Lease / 8)
 		case v == tryElsewhere:
@@ -110,8 +110,8 @@ func (t *tasks) openSource(w work) error {
 	return err
 }
 
-// memoryOf is [batch.Config.Memory].
-func (t *tasks) memoryOf(task rollout.Task) (m batch.Memory) {
+// memoryOf is [engine.Config.Memory].
+func (t *tasks) memoryOf(task rollout.Task) (m engine.Memory) {
 	t.change(func() { m = t.memories[task.Key()] })
 	return m
 }
@@ -178,8 +178,8 @@ func (t *tasks) endIfStalled() (late bool) {
 	return late
 }
 
-// Write implements [batch.Sink]. It returns when the owner has the group.
-func (t *tasks) Write(g batch.Group) error {
+// Write implements [engine.Sink]. It returns when the owner has the group.
+func (t *tasks) Write(g engine.Group) error {
 	ctx := t.sending
 	q := t.s.queue
 	key := g.Task.Key()
@@ -231,10 +231,10 @@ func (t *tasks) Write(g batch.Group) error {
 	return nil
 }
 
-// Flush implements [batch.Sink]. An owner that dies before a group is durable offers its task again.
+// Flush implements [engine.Sink]. An owner that dies before a group is durable offers its task again.
 func (t *tasks) Flush() error { return nil }
 
-// Done implements [batch.Feed].
+// Done implements [engine.Feed].
 func (t *tasks) Done(key rollout.TaskID, err error) {
 	if err == nil {
 		t.log.Forget(key)

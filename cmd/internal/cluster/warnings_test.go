@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/rollout"

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"

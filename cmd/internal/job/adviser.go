@@ -3,8 +3,8 @@ package job
 import (
 	"cmp"
 
-	"focus/agent/batch"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/tally"
 	"focus/search/credit"
 )
@@ -27,10 +27,10 @@ func (l *Live) newAdviser(count *tally.Totals) *adviser.Adviser {
 }
 
 // earlierOf returns, for each source, what the engine needs of the counts of a run that is resumed.
-func earlierOf(run tally.Tally) map[string]batch.Earlier {
-	all := map[string]batch.Earlier{}
+func earlierOf(run tally.Tally) map[string]engine.Earlier {
+	all := map[string]engine.Earlier{}
 	for source, t := range run.BySource() {
-		e := batch.Earlier{Rollouts: t.Finished - t.Failed, RewardBroke: t.RewardBroke}
+		e := engine.Earlier{Rollouts: t.Finished - t.Failed, RewardBroke: t.RewardBroke}
 		for name, r := range t.Rewards {
 			if r.Scored > r.AsZero {
 				e.Rewards = append(e.Rewards, name)

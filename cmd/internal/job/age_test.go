@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/policy/scripted"
 	"focus/rollout"

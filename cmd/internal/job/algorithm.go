@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/wiring"
 	"focus/internal/resume/replies"
 	"focus/rollout"
@@ -83,32 +83,32 @@ func (a *Algorithm) checkForCritic(search Kind) error {
 
 // values returns the value model in the form that the engine calls, or nil if the job has none. The values of a model
 // that is not a user's function go through the log of replies.
-func (a *Algorithm) values(log *replies.Log, sources Sources) *batch.Values {
+func (a *Algorithm) values(log *replies.Log, sources Sources) *engine.Values {
 	switch {
 	case !a.Values.exists():
 		return nil
 	case a.Values.python != nil:
-		return &batch.Values{Ask: a.Values.python.Estimate, EveryNode: true}
+		return &engine.Values{Ask: a.Values.python.Estimate, EveryNode: true}
 	case a.Values.function != nil:
 		return wiring.Values(a.Values.function)
 	}
 	logged := log.Values(a.valueID, sources.prompt, a.Values.Values)
-	ask := func(ctx context.Context, _ batch.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
+	ask := func(ctx context.Context, _ engine.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		return logged(ctx, path), ctx.Err()
 	}
-	return &batch.Values{Ask: ask, ReadsPictures: a.Values.ReadsPictures}
+	return &engine.Values{Ask: ask, ReadsPictures: a.Values.ReadsPictures}
 }
 
 // credit returns the advantage estimator in the form that the engine calls. An estimator in Python also gets the texts
 // of its group.
-func (a *Algorithm) credit(sources Sources) batch.Credit {
+func (a *Algorithm) credit(sources Sources) engine.Credit {
 	if !method.HasCredit(a.Estimate.Method) {
-		return batch.CreditOf(a.Estimate.Estimate)
+		return engine.CreditOf(a.Estimate.Estimate)
 	}
-	return func(ctx context.Context, c *batch.CreditCall, agent string, numbers credit.Tree) (*credit.Credit, error) {
+	return func(ctx context.Context, c *engine.CreditCall, agent string, numbers credit.Tree) (*credit.Credit, error) {
 		g := method.Group{Tree: c.Tree, Agent: agent, Shares: sources.Of(c.Tree.Task).Shares()}
 		return method.Estimate(ctx, credit.Estimator{Method: a.Estimate.Method, Options: *a.Estimate.Options}, c, g, numbers)
 	}

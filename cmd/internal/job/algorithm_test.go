@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
-	"focus/cmd/internal/job/rundir"
 	"focus/env"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -39,9 +39,9 @@ func TestAnAlgorithmTellsTheOtherKindsWhetherItBranches(t *testing.T) {
 func TestARootKeepsTheWeightThatTheRunHasStored(t *testing.T) {
 	p := parsed(t)
 	a, s := algorithmOf(t, p), sourcesOf(p)[0]
-	require.Equal(t, batch.RootWeight{Planned: credit.FirstRollouts}, a.rootWeight(t.Context(), s, nil))
+	require.Equal(t, engine.RootWeight{Planned: credit.FirstRollouts}, a.rootWeight(t.Context(), s, nil))
 	stored := map[string]rundir.RootWeight{"": {Planned: 7}}
-	require.Equal(t, batch.RootWeight{Planned: 7}, a.rootWeight(t.Context(), s, stored))
+	require.Equal(t, engine.RootWeight{Planned: 7}, a.rootWeight(t.Context(), s, stored))
 }
 
 func TestATreeOfSingleRepliesForksOnlyAtItsRoot(t *testing.T) {

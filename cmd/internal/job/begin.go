@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"

@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/envtest"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/policy/scripted"
@@ -252,7 +252,7 @@ func TestSessionsAreClosedHoweverTheRunEnds(t *testing.T) {
 				l := opened(t, withEnv(script, e), treeJob(t), c.set...)
 				sum, err := l.Run(ctx, Options{Out: filepath.Join(t.TempDir(), "run")})
 				if c.gaveUp {
-					_, ok := errors.AsType[*batch.GaveUpError](err)
+					_, ok := errors.AsType[*engine.GaveUpError](err)
 					require.True(t, ok, "got %v", err)
 				} else {
 					require.NoError(t, err)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	contexts "focus/context"
+	"focus/internal/batch/engine"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -35,5 +35,5 @@ func TestTheCheckerRefusesPicturesThatAPartCannotSee(t *testing.T) {
 	require.NoError(t, ck.checkPictures(t.Context(), s))
 
 	ck.algorithm.Values.Values = func(context.Context, []rollout.State) []*float64 { return nil }
-	require.ErrorContains(t, ck.checkPictures(t.Context(), s), batch.ErrBlindValues.Error())
+	require.ErrorContains(t, ck.checkPictures(t.Context(), s), engine.ErrBlindValues.Error())
 }

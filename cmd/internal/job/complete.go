@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
 	"focus/policy"
@@ -71,7 +71,7 @@ func (p *Plan) compareModel(ctx context.Context, dir string) (obstacle string, e
 	if err != nil {
 		return "", &RefusedError{p.Config.Policy.Under(err)} // for example, the server has a model of another name
 	}
-	differences := header.Differences(batch.HeaderOf(l.Model.Policy))
+	differences := header.Differences(engine.HeaderOf(l.Model.Policy))
 	otherWeights := old.Policy.Weights.Changed(l.Model.Policy.Abilities().Description.Weights)
 	if l.Model.hasLastWeights(dir) {
 		// The log of replies and run.json describe the weights with which the run began. `focus weights` has given the

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/tally"
 )
 
@@ -39,24 +39,24 @@ func (s *Source) inPython() bool { return KindOf(&s.Plan.registry.Envs, s.Plan.C
 
 // weight returns what one rollout of the source occupies on this machine: processes of its own, a place in a Python
 // worker, or neither.
-func (s *Source) weight() batch.Weight {
+func (s *Source) weight() engine.Weight {
 	program := s.Plan.program()
 	switch {
 	case s.Env.Abilities().Terminal != nil, program != nil && program.Process:
-		return batch.OwnProcesses
+		return engine.OwnProcesses
 	case s.inPython(), program != nil && !s.Plan.HandsOut():
-		return batch.InPython
+		return engine.InPython
 	}
-	return batch.Light
+	return engine.Light
 }
 
 // growth returns the settings with which the engine raises the number of concurrent rollouts. The result is nil if that
 // number is fixed, or if the policy does not report the load of its servers.
-func (l *Live) growth() *batch.Growth {
+func (l *Live) growth() *engine.Growth {
 	if !l.Model.Can.HasServers() || l.Sources.fixedBy(l.Plan) != "" {
 		return nil
 	}
-	g := &batch.Growth{Meter: l.newMeter()}
+	g := &engine.Growth{Meter: l.newMeter()}
 	for _, s := range l.Sources {
 		g.Environment = g.Environment || !s.Plan.singleReply()
 		g.Weight = max(g.Weight, s.weight())

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/internal/batch/engine"
 	"focus/internal/config"
 	"focus/internal/fault/throttle"
 	"focus/internal/host/hostlimit"
@@ -150,7 +150,7 @@ func (g *growing) run(t *testing.T) (sum Summary) {
 		l, err := p.Open(t.Context())
 		require.NoError(t, err)
 		defer func() { require.NoError(t, l.Close()) }()
-		l.newMeter = func() batch.Meter { return g }
+		l.newMeter = func() engine.Meter { return g }
 		l.starved = nil
 		sum, err = l.Run(t.Context(), Options{Out: t.TempDir()})
 		require.NoError(t, err)

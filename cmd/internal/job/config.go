@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/env/python"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/fault/blame"

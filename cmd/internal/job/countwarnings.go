@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 )
 

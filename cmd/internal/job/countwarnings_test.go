@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/adviser"
 	"focus/internal/batch/foldcheck"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"

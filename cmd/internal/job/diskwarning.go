@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 )
 

@@ -16,13 +16,13 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/order"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/dataset/taskfile"
 	"focus/env"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
@@ -33,12 +33,12 @@ import (
 // Driver decides which tasks a job plays and when, in place of their order in the job file. The weights
 // of such a job change, so its log of replies serves only the process that wrote it.
 type Driver interface {
-	batch.Feed
+	engine.Feed
 	// Begin is called when the files of the run are open, and may change how the engine plays. If the
 	// job has no tasks of its own, it must wait until [Driven.TasksOf] has returned some.
-	Begin(context.Context, Driven, *batch.Config) error
+	Begin(context.Context, Driven, *engine.Config) error
 	// Took is called with each group after the run has written it.
-	Took(batch.Group) error
+	Took(engine.Group) error
 	// Watch runs beside the job, from before Begin until its context ends.
 	Watch(context.Context)
 }
@@ -87,7 +87,7 @@ func (Trainer) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) {
 	return p.tasks(ctx, e)
 }
 
-func (t Trainer) play(ctx context.Context, r *running, f *feed, c batch.Config) (complete bool, err error) {
+func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config) (complete bool, err error) {
 	l := r.live
 	c.FlushAfter = func() time.Duration { return min(r.sealEvery(), time.Minute) }
 	sink := &driverSink{run: r, driver: t.Driver}

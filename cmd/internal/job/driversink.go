@@ -3,13 +3,13 @@ package job
 import (
 	"sync"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 )
 
 // driverSink writes each group to the run, and then passes it to the [Driver]. Unlike other sinks, it can be flushed
 // from any goroutine.
 type driverSink struct {
-	run    batch.Sink
+	run    engine.Sink
 	driver Driver
 
 	mu sync.Mutex
@@ -19,14 +19,14 @@ type driverSink struct {
 	err error
 }
 
-func (s *driverSink) Write(g batch.Group) error {
+func (s *driverSink) Write(g engine.Group) error {
 	if err := s.write(g); err != nil {
 		return err
 	}
 	return s.driver.Took(g)
 }
 
-func (s *driverSink) write(g batch.Group) error {
+func (s *driverSink) write(g engine.Group) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.run.Write(g); err != nil {

@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"focus/cmd/internal/job/order"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/secret"
 	"focus/internal/resume/replies"
 	"focus/rollout"

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 )
 

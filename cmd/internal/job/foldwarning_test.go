@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
 	"focus/internal/batch/foldcheck"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/rollout"
 )

@@ -14,12 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
@@ -189,7 +189,7 @@ func TestRolloutThatKeepsFailingIsReportedAndUnscored(t *testing.T) {
 
 func TestGivesUpWhenNothingWorks(t *testing.T) {
 	sum, err := open(t, flaky(func(n int64) bool { return n >= 8 }, policy.KindUnreachable), job, "run.retries=-1", "run.concurrency=4", "run.give_up_after=6", "tasks.count=50").Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
-	e, ok := errors.AsType[*batch.GaveUpError](err)
+	e, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.Equal(t, "unreachable", e.Last.Cause)
 	require.Less(t, sum.Finished, 40, "it does not burn through the tasks")
@@ -240,7 +240,7 @@ func TestRowsThatAreRefusedEndTheJob(t *testing.T) {
 	defer func() { require.NoError(t, l.Close()) }()
 	_, err = l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
 	require.ErrorContains(t, err, "write group of task calculator-5-")
-	_, gaveUp := errors.AsType[*batch.GaveUpError](err)
+	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
 	require.False(t, gaveUp)
 }
 
@@ -249,7 +249,7 @@ func TestRunThatEndsWithFailuresIsNotComplete(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "run")
 	sum, err := open(t, flaky(func(n int64) bool { return n > 20 }, policy.KindRefused), job, "run.retries=-1", "run.concurrency=1", "run.give_up_after=1000").
 		Run(t.Context(), Options{Out: dir})
-	_, ok := errors.AsType[*batch.GaveUpError](err)
+	_, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.True(t, sum.Stopped)
 	require.Zero(t, sum.Verified.Failed)
@@ -259,7 +259,7 @@ func TestRunThatEndsWithFailuresIsNotComplete(t *testing.T) {
 func TestRunWithOnlyFailuresIsAnError(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "run")
 	sum, err := open(t, flaky(func(int64) bool { return true }, policy.KindRefused), job, "tasks.count=1").Run(t.Context(), Options{Out: dir})
-	e, ok := errors.AsType[*batch.GaveUpError](err)
+	e, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.Equal(t, "refused", e.Last.Cause)
 	require.Equal(t, 4, sum.Failed)
@@ -291,7 +291,7 @@ func TestAnEchoThatDiffersStopsTheRun(t *testing.T) {
 		return guess(ctx, c)
 	}
 	sum, err := open(t, script, job, "tasks.count=200").Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
-	_, ok := errors.AsType[*batch.GaveUpError](err)
+	_, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.Less(t, sum.Groups, 200)
 	require.True(t, sum.Verified.OK())

@@ -15,10 +15,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/env"
 	single "focus/env/reply"
 	"focus/env/reward"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/facts"
 	"focus/internal/config"
 	"focus/policy"
@@ -185,7 +185,7 @@ func TestJobWithOnlyBrokenRewardsFails(t *testing.T) {
 		return out
 	}
 	_, _, err := run(t, opened(t, withReward(answering, score), questions(t, "{kind: tested, on_error: skip}")))
-	gaveUp, ok := errors.AsType[*batch.GaveUpError](err)
+	gaveUp, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "%v", err)
 	require.ErrorContains(t, gaveUp, "score.py:3: KeyError: 'solution'")
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"maps"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

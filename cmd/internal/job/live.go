@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
-	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/wiring"
 	"focus/internal/client/child"
 	"focus/internal/config"
@@ -59,7 +59,7 @@ type Live struct {
 	// needsSplit reports whether env.split_groups would put an idle Python worker to use.
 	needsSplit func() bool
 	// newMeter returns a meter for the load of this machine.
-	newMeter func() batch.Meter
+	newMeter func() engine.Meter
 }
 
 // newLive returns a Live in which nothing is open yet, and the [Deps] with which the kinds of the job are built.
@@ -71,7 +71,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.store = runStore{plan: p, model: l.Model}
 	l.judge = mistakeJudge{closers: &l.closers}
 	l.gateway = gatewayOnDemand{closers: &l.closers}
-	l.newMeter = func() batch.Meter { return sandbox.NewMeter() }
+	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.needsSplit = l.python.NeedsSplit
 	l.python.Notice = p.progress()
 	l.python.Warnings = p.Warnings
@@ -205,11 +205,11 @@ func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
 func (l *Live) Close() error { return l.closers.close() }
 
 // engine returns the configuration with which the engine plays the job, given its log of replies and its adviser.
-func (l *Live) engine(log *replies.Log, a *adviser.Adviser) batch.Config {
+func (l *Live) engine(log *replies.Log, a *adviser.Adviser) engine.Config {
 	run := l.Plan.Config.Run
-	c := batch.Config{
+	c := engine.Config{
 		Seed:        l.Plan.seed(),
-		Sources:     map[string]*batch.Source{},
+		Sources:     map[string]*engine.Source{},
 		Strategy:    l.Algorithm.Strategy,
 		Credit:      l.Algorithm.credit(l.Sources),
 		Values:      l.Algorithm.values(log, l.Sources),
@@ -226,7 +226,7 @@ func (l *Live) engine(log *replies.Log, a *adviser.Adviser) batch.Config {
 
 		LimitsSessions: l.Plan.setsConcurrency,
 		Retries:        run.Retries,
-		GiveUp:         batch.GiveUp{After: run.GiveUpAfter, IsDefault: !l.Plan.setsGiveUp},
+		GiveUp:         engine.GiveUp{After: run.GiveUpAfter, IsDefault: !l.Plan.setsGiveUp},
 		Drain:          run.Drain,
 		OutageWait:     &blame.OutageWait{Limit: run.OutageWait},
 		FlushAfter:     func() time.Duration { return 0 },

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/order"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/shared"
 	"focus/rollout"
 )
@@ -62,7 +62,7 @@ type startedTask struct {
 
 // withMemory wraps a feed in a [memoryFeed] that knows the groups which the run has written. If no task of the job
 // depends on its earlier groups, it returns the feed as it is.
-func (r *running) withMemory(ctx context.Context, f *feed) (batch.Feed, error) {
+func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) {
 	shares := r.live.Algorithm.SearchMemory().Shared
 	if !shares && !slices.ContainsFunc(f.order.Sources(), dependsOnEarlierGroups) {
 		return f, nil
@@ -223,12 +223,12 @@ func (m *memoryFeed) neverScored(t rollout.Task) bool {
 	return ok && m.unscored[p.Place()]
 }
 
-// memoryOf is [batch.Config.Memory].
-func (m *memoryFeed) memoryOf(t rollout.Task) batch.Memory {
+// memoryOf is [engine.Config.Memory].
+func (m *memoryFeed) memoryOf(t rollout.Task) engine.Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.playing[t.Key()]
-	return batch.Memory{State: m.credits[p.Place()], Shared: p.turn.Seen}
+	return engine.Memory{State: m.credits[p.Place()], Shared: p.turn.Seen}
 }
 
 // wrote adds a group to the memory before the group is safely on disk. Groups reach the disk in the order in which they

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"

@@ -3,8 +3,8 @@ package job
 import (
 	"context"
 
-	"focus/agent/batch"
 	"focus/env"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 )
 
@@ -23,7 +23,7 @@ type Mode interface {
 	probe(context.Context, *Live) error
 
 	// play runs the engine, and reports whether no task is left.
-	play(context.Context, *running, *feed, batch.Config) (complete bool, err error)
+	play(context.Context, *running, *feed, engine.Config) (complete bool, err error)
 }
 
 // Batch is the mode of a job that plays all its tasks in their order, and then ends.
@@ -43,7 +43,7 @@ func (Batch) probe(ctx context.Context, l *Live) error {
 	return l.Plan.reused.open(ctx, l, l.Plan.Notice)
 }
 
-func (Batch) play(ctx context.Context, r *running, f *feed, c batch.Config) (complete bool, err error) {
+func (Batch) play(ctx context.Context, r *running, f *feed, c engine.Config) (complete bool, err error) {
 	f.written = r.files.Rows.Trees()
 	tasks, err := r.withMemory(ctx, f)
 	if err != nil {

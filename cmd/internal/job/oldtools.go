@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/wiring"
 	"focus/policy/tinylm"
 	"focus/rollout"

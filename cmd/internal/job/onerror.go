@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/text/lazyregexp"
@@ -15,7 +15,7 @@ import (
 	"focus/rollout"
 )
 
-// This file connects the key on_error with the engine, which stops the job for broken code; see [batch.BrokenError].
+// This file connects the key on_error with the engine, which stops the job for broken code; see [engine.BrokenError].
 
 // onErrorKey matches the keys that a user sets in answer to that stop.
 var onErrorKey = lazyregexp.New(`^(mix\[\d+\]\.)?(env|reward(\[\d+\])?)\.on_error$`)
@@ -78,14 +78,14 @@ const (
 // noneSink stops the job at a task that gets None in one of its groups, and numbers in another. It sees the groups of
 // all workers.
 type noneSink struct {
-	batch.Sink
+	engine.Sink
 	marks *rundir.Marks
 	// replies has a reply that got None, by its mark.
 	replies map[int64]string
 }
 
 // watchingNones returns s with the check of [noneSink], if a task of the job can have several groups.
-func (r *running) watchingNones(s batch.Sink) (batch.Sink, error) {
+func (r *running) watchingNones(s engine.Sink) (engine.Sink, error) {
 	if p := r.live.Plan; !p.hasEpochs() && !p.Driven() {
 		return s, nil
 	}
@@ -93,7 +93,7 @@ func (r *running) watchingNones(s batch.Sink) (batch.Sink, error) {
 	return noneSink{s, marks, map[int64]string{}}, err
 }
 
-func (s noneSink) Write(g batch.Group) error {
+func (s noneSink) Write(g engine.Group) error {
 	for _, a := range g.Applied {
 		if err := s.compare(g.Task, a); err != nil {
 			return err
@@ -103,7 +103,7 @@ func (s noneSink) Write(g batch.Group) error {
 }
 
 // compare remembers what a reward has given to a group, unless an earlier group of the task contradicts it.
-func (s noneSink) compare(t rollout.Task, a batch.Applied) error {
+func (s noneSink) compare(t rollout.Task, a engine.Applied) error {
 	markOf := func(what string) int64 {
 		return rollout.DeriveSeed(what, a.Subject, t.Source, string(t.ID), string(t.Row[:min(len(t.Row), hashedRowBytes)]))
 	}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/resume/replies"
 	"focus/policy"
 )
@@ -43,7 +43,7 @@ func (m *OpenModel) differencesFromLog(dir string) ([]replies.Difference, error)
 	if _, err := replies.HeaderIn(dir); err != nil {
 		return nil, errors.New("its log of replies is empty or damaged")
 	}
-	log, err := replies.Open(dir, batch.HeaderOf(m.Policy))
+	log, err := replies.Open(dir, engine.HeaderOf(m.Policy))
 	if err != nil {
 		return nil, err
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/e2e/seeded"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/resume/replies"
 	"focus/internal/testkit/slowtest"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/resume/replies"
 	"focus/internal/text/lazyregexp"
 )

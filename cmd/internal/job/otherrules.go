@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
 )

@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/reward"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/fault/blame"
 	"focus/internal/testkit/slowtest"

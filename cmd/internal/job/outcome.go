@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/order"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 )
 
@@ -32,7 +32,7 @@ func (o Outcome) Learn(v starts.Visit) order.Outcome {
 }
 
 // OutcomeOf computes the [Outcome] of a group from its training sequences.
-func (ss Sources) OutcomeOf(g batch.Group) (o Outcome) {
+func (ss Sources) OutcomeOf(g engine.Group) (o Outcome) {
 	start := ss.startOf(g.Task.Source)
 	for _, s := range g.Rows.Samples {
 		o = outcomeWithRow(o, s, start)

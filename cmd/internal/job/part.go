@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/env"
 	"focus/env/python"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/secret"
 	"focus/internal/resume/replies"
@@ -66,7 +66,7 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 func (l *Live) Part() (a Part, err error) {
 	l.opening.Lock()
 	defer l.opening.Unlock()
-	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: batch.HeaderOf(l.Model.Policy)}
+	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Model.Policy)}
 	a.RootWeights = l.Sources.rootWeights(l.Plan.rootWeights)
 	a.OtherLimits = l.store.otherLimits()
 	a.Unchecked = l.sandboxes.Unchecked()
@@ -150,7 +150,7 @@ func (a Part) Same(l *Live) error {
 			return fmt.Errorf("%s is not the file that the coordinator has loaded: install the same version here, or start the coordinator again", name)
 		}
 	}
-	now := batch.HeaderOf(l.Model.Policy)
+	now := engine.HeaderOf(l.Model.Policy)
 	now.Weights = a.Header.Weights // the weights can change during a run
 	if changed := describeDifferences(a.Header.Differences(now)); changed != "" {
 		return fmt.Errorf("the model is not that of the coordinator: %s", changed)

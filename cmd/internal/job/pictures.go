@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"focus/agent/batch"
 	"focus/dataset"
+	"focus/internal/batch/engine"
 	"focus/internal/turn/content"
 	"focus/internal/turn/picture"
 	"focus/policy"
@@ -32,7 +32,7 @@ func (ck sourceChecker) checkPictures(ctx context.Context, s *Source) error {
 		return c.Policy.Under(err)
 	}
 	if ck.algorithm.Values.exists() && !ck.algorithm.Values.ReadsPictures {
-		return c.Value.Under(batch.ErrBlindValues)
+		return c.Value.Under(engine.ErrBlindValues)
 	}
 	if s.Teacher == nil {
 		return nil

@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
@@ -238,7 +238,7 @@ func (p *Plan) Hiding(ctx context.Context) context.Context {
 // RunID returns the id of the run. The same job always has the same id.
 func (p *Plan) RunID() rollout.RunID { return p.Mode.runID(p) }
 
-func (p *Plan) seed() batch.Seed { return runseed.Of(p.Config.Seed) }
+func (p *Plan) seed() engine.Seed { return runseed.Of(p.Config.Seed) }
 
 // Out returns the folder of the run: the value of the flag --out, or else output.dir of the job.
 func (p *Plan) Out(flag string) string {

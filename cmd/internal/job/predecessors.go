@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 )
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/stalefile"

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"focus/agent"
-	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/shaping"
 	"focus/internal/batch/wiring"
 	"focus/internal/config"
@@ -124,7 +124,7 @@ type ValueModel struct {
 }
 
 // Reward is one reward of a job file.
-type Reward = batch.Reward
+type Reward = engine.Reward
 
 // Registry holds the kinds that a job file can use.
 type Registry struct {
@@ -137,7 +137,7 @@ type Registry struct {
 	Strategies config.Registry[Deps, search.Strategy]
 	Estimators config.Registry[Deps, Estimator]
 	Values     config.Registry[Deps, ValueModel]
-	Players    config.Registry[Deps, batch.Player]
+	Players    config.Registry[Deps, engine.Player]
 	Rewards    config.Registry[Deps, Reward]
 
 	teachers config.Registry[Deps, policy.Policy]
@@ -166,7 +166,7 @@ func NewRegistry() *Registry {
 	r.Estimators.What = "advantage estimator"
 	r.Values.What = "value model"
 	r.Players.What = "player"
-	config.Register(&r.Players, agentLoop, "the agent loop of focus", func(d Deps, _ struct{}) (batch.Player, error) { return wiring.NewLoop(*d.Agent) })
+	config.Register(&r.Players, agentLoop, "the agent loop of focus", func(d Deps, _ struct{}) (engine.Player, error) { return wiring.NewLoop(*d.Agent) })
 	r.Rewards.What = "reward"
 	r.Rewards.Files = map[string]string{".py": "python"}
 	r.Strategies.Files = r.Rewards.Files

@@ -8,11 +8,11 @@ import (
 	"io"
 	"os"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/order"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/shared"
 	"focus/internal/batch/tally"
 	"focus/internal/turn/scoring"
@@ -71,13 +71,13 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 		if err != nil {
 			return end, err
 		}
-		c.Memory = func(rollout.Task) batch.Memory { return memory }
+		c.Memory = func(rollout.Task) engine.Memory { return memory }
 	}
 	for _, s := range c.Sources {
 		goOnAfterErrors(s)
 	}
 	played := &listSink{}
-	runErr := batch.Run(ctx, c, &listFeed{[]rollout.Task{task}}, played)
+	runErr := engine.Run(ctx, c, &listFeed{[]rollout.Task{task}}, played)
 	for _, g := range *played {
 		for n := range g.Tree.Nodes() {
 			if n.State.Done() && c.Seed.Rollout(g.Tree.Task, n.State.Branch) == row.RolloutID {
@@ -90,7 +90,7 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 
 // goOnAfterErrors lets a replay show a group in which the user's code breaks. The stored job can lack the on_error under
 // which that group was written, because a resume may add the key.
-func goOnAfterErrors(s *batch.Source) {
+func goOnAfterErrors(s *engine.Source) {
 	s.EnvOnError = cmp.Or(s.EnvOnError, scoring.OnErrorSkip)
 	for i := range s.Rewards {
 		s.Rewards[i].OnError = cmp.Or(s.Rewards[i].OnError, scoring.OnErrorSkip)
@@ -130,7 +130,7 @@ func (sc *Schedule) taskOf(row *dataset.Sample) (rollout.Task, error) {
 
 // memoryOf returns what the earlier groups of the run had left for one of its trees. Without it, the search would grow
 // another tree.
-func (sc *Schedule) memoryOf(tree rollout.TreeID) (m batch.Memory, err error) {
+func (sc *Schedule) memoryOf(tree rollout.TreeID) (m engine.Memory, err error) {
 	written, err := sc.sources.storedOutcomes(sc.plan.reused.dir, func() bool { return false })
 	if err != nil {
 		return m, err
@@ -195,9 +195,9 @@ func (sc *Schedule) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
 }
 
 // listSink collects the groups that the engine writes, in memory.
-type listSink []batch.Group
+type listSink []engine.Group
 
-func (k *listSink) Write(g batch.Group) error {
+func (k *listSink) Write(g engine.Group) error {
 	*k = append(*k, g)
 	return nil
 }

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/dataset/taskfile"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/resume/replies"
 )

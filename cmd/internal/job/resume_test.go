@@ -19,13 +19,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/envtest"
 	"focus/env/reward"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
@@ -418,7 +418,7 @@ func TestResumeAfterAServerWasDown(t *testing.T) {
 	require.NoError(t, err)
 	dir := filepath.Join(t.TempDir(), "run")
 	_, err = open(t, flaky(func(n int64) bool { return n >= 80 }, "unreachable"), job, "tasks.count=50").Run(t.Context(), Options{Out: dir})
-	_, gaveUp := errors.AsType[*batch.GaveUpError](err)
+	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, gaveUp, "got %v", err)
 	got, err := resumed(t, registry(guess), job, dir, "tasks.count=50").Run(t.Context(), Options{Out: dir, Resume: true})
 	require.NoError(t, err)
@@ -430,7 +430,7 @@ func TestResumeAfterAServerWasDown(t *testing.T) {
 func TestGivingUpEndsALargeGroup(t *testing.T) {
 	sum, err := open(t, flaky(func(int64) bool { return true }, "unreachable"), job, "tasks.count=1", "search.size=200", "run.concurrency=2").
 		Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
-	_, gaveUp := errors.AsType[*batch.GaveUpError](err)
+	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, gaveUp, "got %v", err)
 	require.Less(t, sum.Failed, 30)
 }
@@ -459,8 +459,8 @@ func TestResumeAfterARewardWasDown(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "run")
 	_, err = opened(t, withReward(answering, score), text, set...).Run(t.Context(), Options{Out: dir})
-	require.ErrorAs(t, err, new(*batch.BrokenError))
-	require.False(t, batch.IsBroken(err), "a supervisor must start it again")
+	require.ErrorAs(t, err, new(*engine.BrokenError))
+	require.False(t, engine.IsBroken(err), "a supervisor must start it again")
 	got, err := resumed(t, good, text, dir, set...).Run(t.Context(), Options{Out: dir, Resume: true})
 	require.NoError(t, err)
 	require.Zero(t, got.RewardBroke)

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
@@ -189,7 +189,7 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 
 // same refuses another model than that of the old run.
 func (r *reused) same(l *Live) error {
-	changed := describeDifferences(r.header.Differences(batch.HeaderOf(l.Model.Policy)))
+	changed := describeDifferences(r.header.Differences(engine.HeaderOf(l.Model.Policy)))
 	if changed = cmp.Or(changed, r.run.Policy.Weights.Changed(l.Model.Policy.Abilities().Description.Weights)); changed != "" {
 		return fmt.Errorf("the model is not that of %s: %s. Its replies can only be used with the same one", r.dir, changed)
 	}

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/method"
-	"focus/cmd/internal/job/rundir"
 	"focus/internal/batch/convert"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/wiring"
 	"focus/search"
 	"focus/search/credit"
@@ -16,9 +16,9 @@ import (
 
 // rootWeight returns the weight that the root of each tree of a source has in the loss. stored has the weights that a
 // run has fixed already, by source, and these come first.
-func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[string]rundir.RootWeight) batch.RootWeight {
+func (a *Algorithm) rootWeight(ctx context.Context, from *Source, stored map[string]rundir.RootWeight) engine.RootWeight {
 	if fixed, ok := stored[from.Plan.Source]; ok {
-		return batch.RootWeight(fixed)
+		return engine.RootWeight(fixed)
 	}
 	return a.trial(from).RootWeight(ctx)
 }

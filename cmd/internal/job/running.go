@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/stalefile"
@@ -45,7 +45,7 @@ type running struct {
 	writeErr error
 }
 
-func (r *running) Write(g batch.Group) error {
+func (r *running) Write(g engine.Group) error {
 	r.warnOfReplies(g.Rows.Samples)
 	var outcome Outcome
 	if r.memory != nil {
@@ -106,7 +106,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	// A run is not complete after a warning that the job makes an error, even if all its groups are written. Otherwise
 	// the same command with --resume would report a success without checking again.
 	// That warning also cancels the rollouts that would have ended well, so the job can seem to have given up.
-	gaveUp := errors.As(err, new(*batch.GaveUpError))
+	gaveUp := errors.As(err, new(*engine.GaveUpError))
 	if fatal := l.Plan.Warnings.Err(); fatal != nil && (err == nil || gaveUp || errors.Is(err, context.Canceled) || errors.Is(err, fatal)) {
 		err = &RefusedError{fatal}
 	}

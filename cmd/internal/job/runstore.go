@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/host/pausetime"
 	"focus/internal/resume/replies"
@@ -66,7 +66,7 @@ func (st *runStore) openLogWith(dir string, open func(string, replies.Header, ..
 	for _, run := range st.otherRuns() {
 		older = append(older, filepath.Join(run, rundir.RepliesName))
 	}
-	log, err := open(filepath.Join(dir, rundir.RepliesName), batch.HeaderOf(st.model.Policy), older...)
+	log, err := open(filepath.Join(dir, rundir.RepliesName), engine.HeaderOf(st.model.Policy), older...)
 	if err != nil {
 		return nil, err
 	}

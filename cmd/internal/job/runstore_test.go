@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/resume/replies"
 	"focus/policy"
 )
@@ -54,7 +54,7 @@ func TestAStoreTakesRepliesFromARunWithOtherRules(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, rundir.File{Rules: rundir.Rules - 1, Config: st.plan.JSON}.Write(nil, old))
 	require.NoError(t, lock.Close())
-	log, err := replies.Open(filepath.Join(old, rundir.RepliesName), batch.HeaderOf(st.model.Policy))
+	log, err := replies.Open(filepath.Join(old, rundir.RepliesName), engine.HeaderOf(st.model.Policy))
 	require.NoError(t, err)
 	log.Teach("task", nil, nil)
 	require.NoError(t, log.Close())

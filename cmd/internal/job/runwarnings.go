@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 )

@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/internal/fault/notice"

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"focus/agent"
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/search"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/teacher"
 	"focus/policy"
 	"focus/rollout"

@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
 	"focus/env/envtest"
 	"focus/env/reward"
+	"focus/internal/batch/rundir"
 	"focus/internal/config"
 	"focus/internal/host/account"
 	"focus/policy"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/job/method"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 )

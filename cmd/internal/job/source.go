@@ -12,12 +12,12 @@ import (
 	"sync/atomic"
 
 	"focus/agent"
-	"focus/agent/batch"
 	"focus/cmd/internal/job/starts"
 	"focus/cmd/internal/program/gateway"
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/teacher"
 	"focus/internal/batch/wiring"
 	"focus/internal/config"
@@ -27,7 +27,7 @@ import (
 
 // Source is an opened source of tasks, with what plays and scores them.
 type Source struct {
-	batch.Source
+	engine.Source
 	// Plan is the job with the keys of this source.
 	Plan  *Plan
 	Env   env.Env

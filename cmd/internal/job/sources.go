@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

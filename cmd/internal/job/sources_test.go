@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/env"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/rollout"
 )

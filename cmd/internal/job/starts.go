@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset/taskfile"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 	"focus/search"
@@ -125,7 +125,7 @@ const maxNamed = 10
 
 // nameUnreproduced lists a task whose solved conversation could not be replayed in a file of the run. Each process does
 // that once for a task, and also warns of its first maxNamed such tasks.
-func (r *running) nameUnreproduced(g batch.Group) error {
+func (r *running) nameUnreproduced(g engine.Group) error {
 	why := adviser.ReportOf(g.Report).Count.First.Start
 	key := rollout.Task{ID: g.Task.ID, Source: g.Task.Source}.Key()
 	if why == "" || r.unreproduced[key] {

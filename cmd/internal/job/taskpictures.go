@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"focus/cmd/internal/job/order"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset/taskfile"
+	"focus/internal/batch/rundir"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/teacher"
 	"focus/policy"
 	"focus/rollout"

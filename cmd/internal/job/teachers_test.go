@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -3,8 +3,8 @@ package job
 import (
 	"fmt"
 
-	"focus/cmd/internal/job/rundir"
 	contexts "focus/context"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 	"focus/search"

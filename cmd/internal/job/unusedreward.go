@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/agent/batch"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
 	"focus/internal/fault/notice"
 	"focus/internal/sandbox"
 	"focus/rollout"
@@ -45,11 +45,11 @@ func (s *Source) foreseeUnusedReward(task rollout.Task) {
 // unusedRewardSink refuses the job before it writes a group in which the job's key `reward` has replaced a reward of the
 // environment that was not 0.
 type unusedRewardSink struct {
-	batch.Sink
+	engine.Sink
 	sources Sources
 }
 
-func (u unusedRewardSink) Write(g batch.Group) error {
+func (u unusedRewardSink) Write(g engine.Group) error {
 	for _, s := range u.sources {
 		if adviser.ReportOf(g.Report).Count.UnusedEnvReward.NotZero > 0 && s.Plan.Source == g.Task.Source {
 			s.warnOfUnusedReward()

@@ -9,10 +9,10 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset/taskfile"
 	"focus/env"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/policy"

@@ -6,10 +6,10 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
 	"focus/env/python"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -18,7 +18,7 @@ import (
 type Workers interface {
 	// Open is called when the folder of the run is locked. It may replace the job's policy with a wrapper.
 	Open(ctx context.Context, l *Live, dir string) error
-	// Play plays the tasks of the run as [batch.Run] does. A group that comes from another machine has no search tree.
+	// Play plays the tasks of the run as [engine.Run] does. A group that comes from another machine has no search tree.
 	Play(context.Context, Shared) error
 	// CheckRows lets a worker call [Sources.Scorable] with tasks of one source. It waits for one that has joined.
 	CheckRows(context.Context, []rollout.Task) error
@@ -30,7 +30,7 @@ type Workers interface {
 
 // Engine has the configuration of an engine, and the adviser that observes it.
 type Engine struct {
-	batch.Config
+	engine.Config
 	Adviser *adviser.Adviser
 }
 
@@ -38,8 +38,8 @@ type Engine struct {
 // its groups go.
 type Shared struct {
 	Engine
-	Feed batch.Feed
-	Sink batch.Sink
+	Feed engine.Feed
+	Sink engine.Sink
 	// Dir is the folder of the run. Trees returns the ids of the trees that are written there.
 	Dir   string
 	Trees func() map[rollout.TreeID]bool
@@ -48,14 +48,14 @@ type Shared struct {
 	Check func(context.Context) error
 }
 
-func (r *running) runEngine(ctx context.Context, c batch.Config, f batch.Feed, s batch.Sink) error {
+func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
 	s, err := r.watchingNones(s)
 	if err != nil {
 		return err
 	}
 	s = recyclingSink{unusedRewardSink{refusingSink{s, r.live}, r.live.Sources}}
 	err = r.live.Plan.Workers.Play(ctx, Shared{Engine{c, r.adviser}, f, s, r.Out, r.files.Rows.Trees, r.live.Sources.checkFirstRowsOnWorkers})
-	if broken, ok := errors.AsType[*batch.BrokenError](err); ok {
+	if broken, ok := errors.AsType[*engine.BrokenError](err); ok {
 		return broken // without the words about writing a group
 	}
 	return err
@@ -72,7 +72,7 @@ func (thisProcess) CheckRows(context.Context, []rollout.Task) error {
 }
 
 func (thisProcess) Play(ctx context.Context, s Shared) error {
-	return batch.Run(ctx, s.Config, s.Feed, s.Sink)
+	return engine.Run(ctx, s.Config, s.Feed, s.Sink)
 }
 
 // TeacherModels returns the folder that each teacher has opened, by the path of the teacher's section in the job.
@@ -101,20 +101,20 @@ func (p *Plan) PolicyKey(key string) gjson.Result {
 
 // recyclingSink writes a group, and then frees the memory of its training sequences for reuse. The wrapped Sink must
 // not keep them.
-type recyclingSink struct{ batch.Sink }
+type recyclingSink struct{ engine.Sink }
 
-func (s recyclingSink) Write(g batch.Group) error {
+func (s recyclingSink) Write(g engine.Group) error {
 	defer g.Rows.Recycle()
 	return s.Sink.Write(g)
 }
 
 // refusingSink takes no group after a warning that stops the job, because that group may be the wrong one.
 type refusingSink struct {
-	batch.Sink
+	engine.Sink
 	live *Live
 }
 
-func (s refusingSink) Write(g batch.Group) error {
+func (s refusingSink) Write(g engine.Group) error {
 	s.live.Gather()
 	adviser.WarnOfGroup(s.live.Plan.Warnings, g.Task.ID, g.Rows.Samples, adviser.ReportOf(g.Report))
 	if err := s.live.Plan.Warnings.Err(); err != nil {

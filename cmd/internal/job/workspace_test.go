@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/env"
+	"focus/internal/batch/engine"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -125,7 +125,7 @@ func TestWorkspaceFoldersAreDeletedAtTheEnd(t *testing.T) {
 			sum, err := opened(t, withEnv(script, logbook(t, ws, c.broken)), treeJob(t), c.set...).Run(ctx, Options{Out: filepath.Join(t.TempDir(), "run")})
 			switch name {
 			case "given up":
-				_, ok := errors.AsType[*batch.GaveUpError](err)
+				_, ok := errors.AsType[*engine.GaveUpError](err)
 				require.True(t, ok, "got %v", err)
 			case "cancelled":
 				require.NoError(t, err)

@@ -152,7 +152,7 @@ func jobStub() stub {
 			"EndRequest":      {"cmd/internal/program.Ending", goReads},
 			"ErrorReply":      {api + "errorReply", goWrites},
 			"State":           {training + "State", goWrites},
-			"Step":            {"cmd/internal/job/rundir.Step", goWrites},
+			"Step":            {"internal/batch/rundir.Step", goWrites},
 
 			"PolicyDescription": {"policy.Description", goWrites},
 			"JobWarning":        {"internal/fault/notice.Warning", goWrites},

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/env/reward"
+	"focus/internal/batch/engine"
 	"focus/internal/config"
 	"focus/internal/fault/blame"
 	"focus/internal/testkit/slowtest"
@@ -83,7 +83,7 @@ func TestATrainerCanStopAfterABadRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bad := &badRows{count: 12}
 		s, stop := trainWith(t, bad)
-		ctx, cancel := context.WithTimeout(t.Context(), 3*batch.RestTime)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*engine.RestTime)
 		defer cancel()
 		_, err := s.Batch(ctx, 4)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
@@ -99,7 +99,7 @@ func TestASourceWhoseRewardAlwaysBreaksEndsATraining(t *testing.T) {
 			s, stop := trainWith(t, bad, set...)
 			_, err := s.Batch(t.Context(), 4)
 			require.ErrorContains(t, err, "bad row")
-			require.ErrorAs(t, stop(), new(*batch.GaveUpError))
+			require.ErrorAs(t, stop(), new(*engine.GaveUpError))
 			require.Len(t, bad.seen, 4)
 		})
 	}

@@ -8,8 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job/starts"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 )
 
@@ -162,8 +162,8 @@ func (s *Session) awaitCreditState(ctx context.Context, g *group, task *rollout.
 	})
 }
 
-// memoryOf is [batch.Config.Memory].
-func (s *Session) memoryOf(t rollout.Task) (m batch.Memory) {
+// memoryOf is [engine.Config.Memory].
+func (s *Session) memoryOf(t rollout.Task) (m engine.Memory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g := s.playing[t.Key()]

@@ -10,8 +10,8 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 )
 
 var twoSources = []string{"tasks.count=0", "mix=[{name: a, tasks: {count: 4}}, {name: b, tasks: {count: 4}}]"}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/agent/batch"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 
@@ -34,7 +34,7 @@ func (s *Session) newDraw(g *group) int {
 	return s.life.Number<<36 + rundir.Epochs + number
 }
 
-// Next implements [batch.Feed]. The trainer's own tasks come first, because it waits for all of them.
+// Next implements [engine.Feed]. The trainer's own tasks come first, because it waits for all of them.
 func (s *Session) Next(ctx context.Context) (rollout.Task, error) {
 	for {
 		var g *group
@@ -106,7 +106,7 @@ func (s *Session) admit() (g *group, draw int) {
 }
 
 // Took implements [job.Driver].
-func (s *Session) Took(finished batch.Group) error {
+func (s *Session) Took(finished engine.Group) error {
 	r, err := resultOf(finished, s.run.Sources.OutcomeOf(finished))
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (s *Session) Took(finished batch.Group) error {
 	return nil
 }
 
-// Done implements [batch.Feed]. A task that is handed back comes again.
+// Done implements [engine.Feed]. A task that is handed back comes again.
 func (s *Session) Done(key rollout.TaskID, err error) {
 	if err == nil {
 		return

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/rollout"

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/internal/batch/adviser"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/tally"
 	"focus/rollout"
 )
@@ -43,7 +43,7 @@ type result struct {
 	openLength int
 }
 
-func resultOf(g batch.Group, outcome job.Outcome) (r *result, err error) {
+func resultOf(g engine.Group, outcome job.Outcome) (r *result, err error) {
 	r = &result{source: g.Task.Source, count: adviser.ReportOf(g.Report).Count, outcome: outcome, dropReason: "no reward"}
 	r.scored = cmp.Or(g.Scored, time.Now())
 	trainable := false

@@ -3,7 +3,7 @@ package training
 import (
 	"time"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/host/account"
 )

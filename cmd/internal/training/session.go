@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/engine"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -184,7 +184,7 @@ func (s *Session) End(err error) {
 }
 
 // Begin implements [job.Driver].
-func (s *Session) Begin(ctx context.Context, run job.Driven, c *batch.Config) error {
+func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) error {
 	if s.cfg.MaxStaleness > 0 && run.Algorithm.SearchMemory().Shared {
 		return errors.New("max_staleness: the search reads `shared`, and timing would decide what a group sees that begins ahead of its batch: set max_staleness to 0")
 	}
@@ -195,7 +195,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *batch.Config) er
 	c.Policy = job.Pausable(c.Policy)
 	c.Memory = s.memoryOf
 	c.Streamed = s.isAcrossUpdates
-	c.Demand = func() batch.Demand { return batch.Demand{Groups: int(s.asked.Load() + s.lastSize.Load())} }
+	c.Demand = func() engine.Demand { return engine.Demand{Groups: int(s.asked.Load() + s.lastSize.Load())} }
 	ofRun := run.Adviser.Sample
 	run.Adviser.Sample = func(m tally.Moment, d time.Duration) {
 		ofRun(m, d)

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

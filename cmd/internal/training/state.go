@@ -15,9 +15,9 @@ import (
 
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/order"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/job/starts"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/shared"
 	"focus/internal/fault/notice"
 	"focus/rollout"

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/env/reward"
+	"focus/internal/batch/engine"
 	"focus/internal/config"
 	"focus/internal/fault/blame"
 	"focus/rollout"
@@ -100,7 +100,7 @@ func TestTheTotalsAddUpTheSteps(t *testing.T) {
 				const steps = 12
 				for step := range steps {
 					if step == steps-1 {
-						time.Sleep(time.Minute + batch.RestTime) // the engine rests, and writes what it holds back
+						time.Sleep(time.Minute + engine.RestTime) // the engine rests, and writes what it holds back
 					}
 					for name, value := range take(t, s, 4).Metrics {
 						sums[name] += value
@@ -130,7 +130,7 @@ func TestTheTotalsAddUpTheSteps(t *testing.T) {
 func TestTotalsShowTheDropsOfABatchThatDoesNotFill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, stop := trainWith(t, &badRows{count: 12})
-		ctx, cancel := context.WithTimeout(t.Context(), 3*batch.RestTime)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*engine.RestTime)
 		defer cancel()
 		_, err := s.Batch(ctx, 4)
 		require.ErrorIs(t, err, context.DeadlineExceeded)

@@ -3,7 +3,7 @@
 //
 //	a := &adviser.Adviser{Count: tally.TotalsFrom(tally.Tally{}), Warnings: channel}
 //	config.Observer = a
-//	err := batch.Run(ctx, config, feed, sink)
+//	err := engine.Run(ctx, config, feed, sink)
 //	summary := a.Count.Tally()
 //
 // Each group carries a [Report] to the sink. A report is plain data, so a worker can send it to the machine that writes

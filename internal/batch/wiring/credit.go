@@ -3,7 +3,7 @@ package wiring
 import (
 	"context"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/shaping"
 	"focus/rollout"
 	"focus/search/credit"
@@ -48,9 +48,9 @@ func Complete(e credit.Estimator) (credit.Estimator, *shaping.FoldRules) {
 
 // Values returns the value model of a Go function. Its values are not logged, because nothing can tell whether a later
 // run has the same function.
-func Values(f value.Func) *batch.Values {
-	ask := func(ctx context.Context, _ batch.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
+func Values(f value.Func) *engine.Values {
+	ask := func(ctx context.Context, _ engine.Access, _ *rollout.State, path []rollout.State) ([]*float64, error) {
 		return f.Values(ctx, path)
 	}
-	return &batch.Values{Ask: ask, EveryNode: true, ReadsPictures: true}
+	return &engine.Values{Ask: ask, EveryNode: true, ReadsPictures: true}
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/config/embedded"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
@@ -85,7 +85,7 @@ func (p *FuncPlanner) Applied(x search.Expansion, nodes []*search.Node) { p.sele
 func (p *FuncPlanner) BeginRehearsal() { p.IsRehearsal = true }
 
 // Plan gets the next round from the function, and returns the number of its expansions.
-func (p *FuncPlanner) Plan(ctx context.Context, with batch.Access, turns int) (picks int, err error) {
+func (p *FuncPlanner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
 	return p.PlanWith(ctx, search.Abilities{MaxTurns: turns, Text: func(ids []rollout.TokenID) string {
 		can := with.Policy.Abilities()
 		if can.Text != nil {
@@ -121,7 +121,7 @@ func (p *FuncPlanner) Finish() {
 }
 
 // Written returns nothing, because the function has no memory.
-func (*FuncPlanner) Written() (batch.Written, error) { return batch.Written{}, nil }
+func (*FuncPlanner) Written() (engine.Written, error) { return engine.Written{}, nil }
 
 // WarnOfDefaultBudget warns that a search was ended before it returned, if the budget was the default one. setting
 // names what the user can write to raise the budget.

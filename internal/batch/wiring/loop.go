@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"focus/agent"
-	"focus/agent/batch"
 	"focus/env"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 )
 
-// Loop adapts the built-in agent loop to the interface [batch.Player].
+// Loop adapts the built-in agent loop to the interface [engine.Player].
 type Loop struct {
 	*agent.Agent
 	can env.Abilities
@@ -24,9 +24,9 @@ func NewLoop(c agent.Config) (Loop, error) {
 	return Loop{a, c.Env.Abilities()}, nil
 }
 
-// Abilities implements [batch.Player].
-func (p Loop) Abilities() batch.Abilities {
-	return batch.Abilities{
+// Abilities implements [engine.Player].
+func (p Loop) Abilities() engine.Abilities {
+	return engine.Abilities{
 		Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, MaxSessions: p.can.MaxSessions, MaxSteps: p.MaxSteps(),
 		Parser: p.Dialect(), Tools: p.usualTools, Start: p.Start, Next: p.Next, Follow: p.follow,
 	}

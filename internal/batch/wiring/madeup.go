@@ -3,7 +3,7 @@ package wiring
 import (
 	"context"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 	"focus/search"
 )
@@ -34,14 +34,14 @@ func (d DryRunError) Error() string { return string(d) }
 // rehearser runs a search that is one function on one tree, and can be switched to made-up answers for the check at the start.
 type rehearser interface {
 	BeginRehearsal()
-	Plan(ctx context.Context, with batch.Access, turns int) (picks int, err error)
+	Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error)
 	Close()
-	Written() (batch.Written, error)
+	Written() (engine.Written, error)
 }
 
 // RehearseSearch runs the first rounds of a new search with made-up turns after start. It returns the state of the task
 // that the search has left.
-func RehearseSearch(ctx context.Context, player batch.Player, s *search.Search, start search.Checkpoint) (state string, _ error) {
+func RehearseSearch(ctx context.Context, player engine.Player, s *search.Search, start search.Checkpoint) (state string, _ error) {
 	p, isFunction := s.Waiting().(rehearser)
 	err := madeUpPlay{player: player, start: start, turns: RehearsedTurns, rounds: rehearsedRounds}.grow(ctx, s)
 	if !isFunction {
@@ -53,7 +53,7 @@ func RehearseSearch(ctx context.Context, player batch.Player, s *search.Search, 
 
 // growInFull runs a new search, in Python or in Go, with made-up rollouts that are as long as the agent loop allows. If
 // the search fails on them, its tree keeps the nodes that it has so far.
-func growInFull(ctx context.Context, player batch.Player, s *search.Search, start search.Checkpoint) {
+func growInFull(ctx context.Context, player engine.Player, s *search.Search, start search.Checkpoint) {
 	// Ignore a panic: an allocator in Go may rely on the state of its environment, which a made-up rollout lacks.
 	defer func() { _ = recover() }()
 	turns, _ := player.Bounds(rollout.State{}, 0)
@@ -62,7 +62,7 @@ func growInFull(ctx context.Context, player batch.Player, s *search.Search, star
 
 // madeUpPlay runs a search for some rounds without a model, on made-up rollouts that all have the same number of turns.
 type madeUpPlay struct {
-	player        batch.Player
+	player        engine.Player
 	start         search.Checkpoint
 	turns, rounds int
 }
@@ -75,7 +75,7 @@ func (m madeUpPlay) grow(ctx context.Context, s *search.Search) error {
 	p.BeginRehearsal()
 	defer p.Close()
 	for round := 0; round < m.rounds && s.Waiting() != nil; round++ {
-		if _, err := p.Plan(ctx, batch.Access{Task: &s.Tree().Task, Player: m.player}, m.turns); err != nil {
+		if _, err := p.Plan(ctx, engine.Access{Task: &s.Tree().Task, Player: m.player}, m.turns); err != nil {
 			return err
 		}
 		s.Resume()

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"focus/agent"
-	"focus/agent/batch"
 	"focus/env/reward"
+	"focus/internal/batch/engine"
 	"focus/internal/config/unmade"
 	"focus/internal/host/concurrency"
 	"focus/internal/turn/scoring"
@@ -86,16 +86,16 @@ func Under(part string, err error) error {
 }
 
 // EngineRewards returns Rewards in the form that the engine takes. The run does not close them.
-func (p Parts) EngineRewards() (all []batch.Reward) {
+func (p Parts) EngineRewards() (all []engine.Reward) {
 	for i, r := range p.Rewards {
 		r.Close = nil
-		all = append(all, batch.Reward{Reward: r, Weight: 1, OnError: p.OnError, Section: fmt.Sprintf("reward[%d]", i)})
+		all = append(all, engine.Reward{Reward: r, Weight: 1, OnError: p.OnError, Section: fmt.Sprintf("reward[%d]", i)})
 	}
 	return all
 }
 
 // DescribeEnv tells the engine what to do if Agent.Env breaks.
-func (p Parts) DescribeEnv(s *batch.Source) {
+func (p Parts) DescribeEnv(s *engine.Source) {
 	s.EnvSection = "env"
 	s.EnvOnError = p.OnError
 	s.EnvInGo = true

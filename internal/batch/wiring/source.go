@@ -8,14 +8,14 @@ import (
 	"iter"
 	"slices"
 
-	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 )
 
 // DescribeSource sets the fields of a source that follow from the abilities of its probed environment.
-func DescribeSource(s *batch.Source, can env.Abilities) {
+func DescribeSource(s *engine.Source, can env.Abilities) {
 	s.HasTools = len(can.Tools) > 0 || can.ToolsVary
 	s.MultiTurn = s.HasTools || can.Moves && !can.OneMove
 	s.Sandboxed = can.Terminal != nil
@@ -23,7 +23,7 @@ func DescribeSource(s *batch.Source, can env.Abilities) {
 
 // TraceOf describes what a context manager adds to prompts or changes in them, so that rewards can get the token ids
 // without these changes.
-func TraceOf(m contexts.Manager) (trace batch.ManagerTrace) {
+func TraceOf(m contexts.Manager) (trace engine.ManagerTrace) {
 	for _, each := range contexts.Members(m) {
 		if !each.OnlyAppends() {
 			trace.Edits = true

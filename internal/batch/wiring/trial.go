@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/batch/convert"
+	"focus/internal/batch/engine"
 	"focus/internal/turn/giventext"
 	"focus/policy"
 	"focus/rollout"
@@ -21,19 +21,19 @@ type Trial struct {
 	// IsOneFunction says that a user has written the search as one function, in Python or in Go.
 	IsOneFunction bool
 	// Source has its player. First is its first task.
-	Source *batch.Source
+	Source *engine.Source
 	First  rollout.Task
 	// HasValues says that the job has a value model, and ForksOnlyAtRoot is the result of that function.
 	HasValues, ForksOnlyAtRoot bool
-	// ComparesHints is that of [batch.Config].
+	// ComparesHints is that of [engine.Config].
 	ComparesHints bool
 }
 
 // RootWeight returns the weight that the root of each tree has in the loss. Any constant gives an unbiased gradient. The
 // constant is the planned number of rollouts, with which a rollout has the mean weight 1, as in a group.
-func (t Trial) RootWeight(ctx context.Context) batch.RootWeight {
+func (t Trial) RootWeight(ctx context.Context) engine.RootWeight {
 	if planned := t.KnownSize(); planned != 0 {
-		return batch.RootWeight{Planned: planned}
+		return engine.RootWeight{Planned: planned}
 	}
 	tree := search.NewTree("", t.First)
 	// A user's search may need real texts, and stop early on a made-up tree. The tree counts as far as it has grown,
@@ -41,7 +41,7 @@ func (t Trial) RootWeight(ctx context.Context) batch.RootWeight {
 	if s, err := t.searchOn(tree); err == nil {
 		growInFull(ctx, t.Source.Player, s, t.madeUpStart())
 	}
-	return batch.RootWeightOf(tree, t.ComparesHints)
+	return engine.RootWeightOf(tree, t.ComparesHints)
 }
 
 // KnownSize returns the planned number of rollouts of a tree ([credit.Tree].Planned), if the search strategy tells it.
@@ -82,7 +82,7 @@ func ForksOnlyAtRoot(s search.Strategy, m contexts.Manager, hasOneReply bool) bo
 
 // HasOneReply reports whether each rollout of the agent loop is known to end with its first reply. The player is nil
 // until a trainer has passed its first rows.
-func HasOneReply(can env.Abilities, player batch.Player) bool {
+func HasOneReply(can env.Abilities, player engine.Player) bool {
 	if can.OneMove || player == nil {
 		return can.OneMove
 	}

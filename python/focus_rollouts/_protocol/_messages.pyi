@@ -220,7 +220,7 @@ class State(TypedDict):
     starts: NotRequired[dict[str, list[int]]]
     successes: NotRequired[dict[str, str]]
 
-# cmd/internal/job/rundir.Step, which Go writes.
+# internal/batch/rundir.Step, which Go writes.
 class Step(TypedDict):
     life: int
     updates: int

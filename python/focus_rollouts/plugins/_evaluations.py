@@ -1,7 +1,7 @@
 """Writes the evaluations of a plug-in into evaluations.jsonl of the training's run, where the viewer finds them.
 
 `Job.evaluate` lets the job write such a line. But a trainer evaluates in batches, with a job of its own, and perhaps
-before the training's job has started or after it has ended. cmd/internal/job/rundir/evaluations.go has the fields.
+before the training's job has started or after it has ended. internal/batch/rundir/evaluations.go has the fields.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/policy"

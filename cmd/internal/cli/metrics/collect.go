@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"focus/cmd/internal/cli/metrics/progress"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/host/account"
 	"focus/policy"

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cluster"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/secret"
 	"focus/policy"

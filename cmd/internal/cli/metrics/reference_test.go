@@ -16,8 +16,8 @@ import (
 
 	"focus/cmd/internal/cli/metrics/progress"
 	"focus/cmd/internal/cluster"
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"

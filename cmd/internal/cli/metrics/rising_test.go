@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/policy"
 )

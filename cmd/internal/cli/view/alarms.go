@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/rollout"
 )

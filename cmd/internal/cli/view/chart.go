@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 )
 
 // Size of a curve in its own units; the page scales it.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/text/figures"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 )
 
 // evaluationMark stands between the name of a training run and the number of one of its evaluations.

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/testkit/slowtest"
 	"focus/internal/turn/picture"
 	"focus/internal/turn/picture/picturetest"

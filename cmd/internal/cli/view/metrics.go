@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"focus/cmd/internal/cli/metrics/progress"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 
 	"github.com/prometheus/client_golang/prometheus"

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 )
 

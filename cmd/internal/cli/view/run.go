@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/rollout"

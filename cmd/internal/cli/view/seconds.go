@@ -1,7 +1,7 @@
 package view
 
 import (
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/host/account"
 )
 

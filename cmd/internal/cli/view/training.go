@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

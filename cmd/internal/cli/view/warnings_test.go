@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 )
 

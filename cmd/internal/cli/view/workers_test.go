@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 )
 
 func TestEachWorkerHasALine(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/reward"
+	"focus/internal/batch/rundir"
 	"focus/internal/testkit/slowtest"
 	"focus/search"
 )

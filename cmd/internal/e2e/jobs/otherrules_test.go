@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 )
 
 // asKilledLastRelease turns the complete run in dir into one of the last release that was killed before its first row.

@@ -9,7 +9,7 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/testkit/slowtest"
 	"focus/rollout"

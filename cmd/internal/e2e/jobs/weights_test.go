@@ -10,8 +10,8 @@ import (
 
 	"focus/cmd"
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/testkit/slowtest"
 	"focus/internal/testkit/weightstest"
 	"focus/policy/tinylm"

@@ -4,17 +4,17 @@ import (
 	"errors"
 
 	"focus/agent"
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/program"
 	"focus/env"
+	"focus/internal/batch/engine"
 	"focus/internal/config"
 	"focus/rollout"
 )
 
 // RegisterPlayer implements [focus/cmd.RegisterPlayer].
-func RegisterPlayer[C any](r *job.Registry, kind, doc string, build func(C, agent.Config) (batch.Player, error)) {
-	config.Register(&r.Players, kind, doc, func(d job.Deps, c C) (batch.Player, error) { return build(c, *d.Agent) })
+func RegisterPlayer[C any](r *job.Registry, kind, doc string, build func(C, agent.Config) (engine.Player, error)) {
+	config.Register(&r.Players, kind, doc, func(d job.Deps, c C) (engine.Player, error) { return build(c, *d.Agent) })
 }
 
 // registerPlayers adds the players that come with focus, beside the agent loop.
@@ -41,7 +41,7 @@ func (c programConfig) CheckWithoutSandbox() error {
 	return nil
 }
 
-func openProgram(d job.Deps, c programConfig) (batch.Player, error) {
+func openProgram(d job.Deps, c programConfig) (engine.Player, error) {
 	source, plan := d.Player, d.Player.Plan
 	server, err := source.Gateway()
 	if err != nil {
@@ -80,6 +80,6 @@ func (p programPlayer) Bounds(from rollout.State, _ int) (turns, tokens int) {
 	return p.Model.Bounds(from)
 }
 
-func (p programPlayer) Abilities() batch.Abilities {
-	return batch.Abilities{Branching: env.ByReplay, PlayOnce: true, Parser: p.Parser(), Code: p.Code()}
+func (p programPlayer) Abilities() engine.Abilities {
+	return engine.Abilities{Branching: env.ByReplay, PlayOnce: true, Parser: p.Parser(), Code: p.Code()}
 }

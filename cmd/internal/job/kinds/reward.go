@@ -7,13 +7,13 @@ import (
 	"math"
 	"slices"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/program"
 	"focus/env/python"
 	"focus/env/reward"
 	"focus/env/reward/codetests"
 	"focus/env/reward/mathverify"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/internal/turn/scoring"
@@ -51,11 +51,11 @@ func registerReward[C any](r *job.Registry, kind job.Kind, build func(job.Deps, 
 			built.Called += ", but the key text chooses " + c.Text
 		}
 		built.Name = cmp.Or(c.As, built.Name)
-		built.NoText = built.NoText && (c.Text == "" || c.Text == batch.TextAnswer)
-		built.NoTokens = built.NoTokens && c.Text != batch.TextPromptAndReply
+		built.NoText = built.NoText && (c.Text == "" || c.Text == engine.TextAnswer)
+		built.NoTokens = built.NoTokens && c.Text != engine.TextPromptAndReply
 		return job.Reward{
 			Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: kind.Answer != job.NoAnswerSearch,
-			NeedsSingle: c.Text == batch.TextReply && kind.Answer.Guesses(),
+			NeedsSingle: c.Text == engine.TextReply && kind.Answer.Guesses(),
 		}, nil
 	})
 }
@@ -65,9 +65,9 @@ func checkText(kind job.Kind, text string, r reward.Reward) error {
 	switch {
 	case text != "" && r.Input == nil:
 		return fmt.Errorf("text: the reward %s does not score one text of the rollout, so there is none to choose; remove the key", r.Name)
-	case text == batch.TextPromptAndReply && kind.Answer.Guesses():
+	case text == engine.TextPromptAndReply && kind.Answer.Guesses():
 		// With `number`, an empty reply to "Repeat 42" would get 1.
-		return fmt.Errorf("text: with %s, the reward %s would find answers in the prompt; use %s or %s", text, kind.Name, batch.TextAnswer, batch.TextReply)
+		return fmt.Errorf("text: with %s, the reward %s would find answers in the prompt; use %s or %s", text, kind.Name, engine.TextAnswer, engine.TextReply)
 	}
 	return nil
 }
@@ -111,8 +111,8 @@ func (c rewardConfig[C]) Validate() error {
 		errs = append(errs, own.Validate())
 	}
 	errs = append(errs, scoring.CheckOnError(c.OnError))
-	if !slices.Contains([]string{"", batch.TextAnswer, batch.TextReply, batch.TextPromptAndReply}, c.Text) {
-		errs = append(errs, fmt.Errorf("text: %q is not %s, %s or %s", c.Text, batch.TextAnswer, batch.TextReply, batch.TextPromptAndReply))
+	if !slices.Contains([]string{"", engine.TextAnswer, engine.TextReply, engine.TextPromptAndReply}, c.Text) {
+		errs = append(errs, fmt.Errorf("text: %q is not %s, %s or %s", c.Text, engine.TextAnswer, engine.TextReply, engine.TextPromptAndReply))
 	}
 	if math.Abs(c.Weight) > 1e6 {
 		errs = append(errs, fmt.Errorf("weight: %g is not from -1e6 to 1e6", c.Weight))

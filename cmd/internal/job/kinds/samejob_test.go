@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/job"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 )
 
 func TestResumeAcceptsTheSameJobInOtherWords(t *testing.T) {

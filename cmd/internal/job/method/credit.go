@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/turn/opening"
 	"focus/internal/turn/returns"
 	"focus/rollout"
@@ -82,7 +82,7 @@ func RehearseCredit(ctx context.Context, m credit.Method, r Rehearsal) error {
 	}
 	for term, e := range estimatorsIn(m) {
 		for worst, name := range []string{"a made-up group", "a made-up group with equal rewards"} {
-			asks := &scores{function: e.function, with: batch.Access{Task: &r.Task}, isRehearsal: true}
+			asks := &scores{function: e.function, with: engine.Access{Task: &r.Task}, isRehearsal: true}
 			group := r.group(float64(worst))
 			group.episodes.State = states[strconv.Itoa(term)]
 			err := e.score(ctx, asks, group, &scorerResult{})

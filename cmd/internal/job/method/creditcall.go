@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -16,7 +16,7 @@ import (
 // creditCall is the state of one run of a job's advantage estimator over one group.
 type creditCall struct {
 	Group
-	with batch.Access
+	with engine.Access
 	// states has the JSON of the `state` of each Python estimator. The key is the estimator's position and, if there is
 	// one, the agent, such as "0" or "1/judge".
 	states map[string]json.RawMessage
@@ -37,7 +37,7 @@ type creditTerm struct {
 
 // Estimate computes the advantages of a group with an estimator that is written in Python or has Python terms. It
 // writes the estimator's new state and its advantages for single tokens into the argument to.
-func Estimate(ctx context.Context, e credit.Estimator, to *batch.CreditCall, g Group, numbers credit.Tree) (*credit.Credit, error) {
+func Estimate(ctx context.Context, e credit.Estimator, to *engine.CreditCall, g Group, numbers credit.Tree) (*credit.Credit, error) {
 	states, err := partsOfState(to.State)
 	if err != nil {
 		return nil, err

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -39,13 +39,13 @@ func splitTokens(numbers []float64, weight float64) (ofTurn float64, differences
 
 // addTo adds a rollout's per-token differences to the advantages of its group. Rollouts of a tree share turns, so each
 // difference is scaled by the rollout's share in the advantage of the turn.
-func (l leafTokens) addTo(g *batch.CreditCall, worth *credit.Credit) {
+func (l leafTokens) addTo(g *engine.CreditCall, worth *credit.Credit) {
 	shares := worth.Shares[int(l.leaf)]
-	var backward []batch.TurnPlace
+	var backward []engine.TurnPlace
 	for n := range g.Tree.Path(l.leaf) {
 		turns, _ := g.Tree.Edge(n.ID) // each edge was checked when it was added
 		for i := range slices.Backward(turns) {
-			backward = append(backward, batch.TurnPlace{Node: n.ID, Turn: i})
+			backward = append(backward, engine.TurnPlace{Node: n.ID, Turn: i})
 		}
 	}
 	for _, t := range l.turns {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"focus/agent"
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/turn/logprobs"
 	"focus/rollout"
 )
@@ -125,7 +125,7 @@ func madeUpScore(tokens, top int) rollout.ScoreResult {
 // scores answers the calls of score in one call of a search, a value model or an estimator.
 type scores struct {
 	*function
-	with        batch.Access
+	with        engine.Access
 	isRehearsal bool
 	// admit returns an error if the budget has no room to score so many tokens. See [agent.Scorer].
 	admit func(tokens int) error

@@ -6,8 +6,8 @@ import (
 	"maps"
 
 	"focus/agent"
-	"focus/agent/batch"
 	contexts "focus/context"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/events"
 	"focus/rollout"
 	"focus/search"
@@ -20,7 +20,7 @@ const askingBranch = "search"
 // training sequence.
 type searchAsker struct {
 	*function
-	with        batch.Access
+	with        engine.Access
 	tree        *search.Tree
 	isRehearsal bool
 	fits        func(search.Cost) bool
@@ -35,7 +35,7 @@ type searchAsker struct {
 }
 
 // ask is the [operation] for the calls of t.ask.
-func (p *planner) ask(ctx context.Context, with batch.Access, requests []request) ([]any, search.Cost, error) {
+func (p *planner) ask(ctx context.Context, with engine.Access, requests []request) ([]any, search.Cost, error) {
 	a := searchAsker{function: p.function, with: with, tree: p.tree, isRehearsal: p.isRehearsal, fits: p.fits, name: "t.ask", progress: p.asked}
 	answers, err := a.answer(ctx, requests)
 	if err != nil && !errors.Is(err, errBudgetSpent) {

@@ -3,7 +3,7 @@ package method
 import (
 	"context"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/wiring"
 	"focus/search"
 )
@@ -46,15 +46,15 @@ type funcPlanner struct {
 	of   *funcSearch
 	tree *search.Tree
 	// with gives access to the policy and the log during the current call of Plan.
-	with batch.Access
+	with engine.Access
 	// asked is the state of the search's questions between rounds.
 	asked progress
 	// written is what the latest call of the search's function has left for later groups, unless writeErr is set.
-	written  batch.Written
+	written  engine.Written
 	writeErr error
 }
 
-func (p *funcPlanner) Plan(ctx context.Context, with batch.Access, turns int) (picks int, err error) {
+func (p *funcPlanner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
 	p.with = with
 	return p.PlanWith(ctx, search.Abilities{MaxTurns: turns, Text: p.of.job.textOf, Ask: p.ask, Score: p.score, Remember: p.remember})
 }

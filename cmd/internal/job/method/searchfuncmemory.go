@@ -8,8 +8,8 @@ import (
 	"maps"
 	"reflect"
 
-	"focus/agent/batch"
 	"focus/dataset"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/shared"
 	"focus/search"
 )
@@ -66,7 +66,7 @@ func (p *funcPlanner) remember(t *search.FuncTree, run func() error) error {
 
 // Written returns what the search's function had written when it returned. The error matters if a budget has ended the
 // search, because the result of the function is ignored then.
-func (p *funcPlanner) Written() (batch.Written, error) { return p.written, p.writeErr }
+func (p *funcPlanner) Written() (engine.Written, error) { return p.written, p.writeErr }
 
 // decodeState returns the entries of a search's state. The result is never nil.
 func decodeState[V any](text json.RawMessage) (map[string]V, error) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 	"focus/search"
 )
@@ -36,7 +36,7 @@ type request struct {
 // operation answers all requests of a search's step that have the same `op`, such as "ask", before the expansions of
 // that step run. Its cost is charged to the budget, even if it returns [errBudgetSpent]. After another error, it can be
 // called again with the same requests.
-type operation func(context.Context, batch.Access, []request) (answers []any, cost search.Cost, err error)
+type operation func(context.Context, engine.Access, []request) (answers []any, cost search.Cost, err error)
 
 func (p *planner) operations() map[string]operation {
 	return map[string]operation{"ask": p.ask, scoreOp: p.score}
@@ -53,7 +53,7 @@ func (p *planner) UseBudget(fits func(search.Cost) bool, charge func(search.Cost
 }
 
 // serve answers the calls of t.ask and t.score in a step that have no answer yet.
-func (p *planner) serve(ctx context.Context, with batch.Access, s *step) error {
+func (p *planner) serve(ctx context.Context, with engine.Access, s *step) error {
 	for i, what := range s.Needs {
 		op := opOf(what)
 		if op == "" || p.served[i] != nil || !p.Waits() {

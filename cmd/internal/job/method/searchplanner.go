@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"focus/agent/batch"
 	"focus/dataset"
+	"focus/internal/batch/engine"
 	"focus/internal/batch/events"
 	"focus/internal/batch/shared"
 	"focus/internal/batch/wiring"
@@ -115,7 +115,7 @@ func (p *planner) LeftBehind() []*search.Node { return p.leftBehind }
 
 // Plan sends the user's search the answers of the last round, and reads its next round. It returns the number of nodes
 // to expand, which is 0 if the round has only questions and scores.
-func (p *planner) Plan(ctx context.Context, with batch.Access, turns int) (picks int, err error) {
+func (p *planner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
 	if p.dialogue == nil {
 		p.dialogue, err = p.newDialogue(with)
 	}
@@ -153,7 +153,7 @@ func (p *planner) nextStep(ctx context.Context) error {
 	return err
 }
 
-func (p *planner) newDialogue(with batch.Access) (*dialogue, error) {
+func (p *planner) newDialogue(with engine.Access) (*dialogue, error) {
 	task := &p.tree.Task
 	seed := rollout.DeriveSeed("search", strconv.FormatInt(p.job.Seed, 10), string(task.Key()))
 	seedText := strconv.FormatInt(seed, 10)
@@ -172,7 +172,7 @@ func (p *planner) newDialogue(with batch.Access) (*dialogue, error) {
 }
 
 // addMemory adds the parts of a group's memory that the search reads to its input, and returns their hash.
-func (p *planner) addMemory(input *searchInput, m batch.Memory) (digest string, err error) {
+func (p *planner) addMemory(input *searchInput, m engine.Memory) (digest string, err error) {
 	p.stateBefore = m.State
 	input.Shared = m.Shared
 	if p.memory.State {
@@ -183,9 +183,9 @@ func (p *planner) addMemory(input *searchInput, m batch.Memory) (digest string, 
 }
 
 // Written returns what the search has written up to its last step.
-func (p *planner) Written() (batch.Written, error) {
+func (p *planner) Written() (engine.Written, error) {
 	state, err := p.replaceState(p.stateBefore, p.newState)
-	return batch.Written{State: state, Additions: p.additions}, err
+	return engine.Written{State: state, Additions: p.additions}, err
 }
 
 // take reads a step of the search: it queues the expansions that the step asks for, or ends the search if the function

@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 	"focus/search"
 )
 
 // score is the [operation] for the calls of t.score.
-func (p *planner) score(ctx context.Context, with batch.Access, requests []request) ([]any, search.Cost, error) {
+func (p *planner) score(ctx context.Context, with engine.Access, requests []request) ([]any, search.Cost, error) {
 	s := scores{function: p.function, with: with, isRehearsal: p.isRehearsal, known: p.knownMessages(), sampledAt: p.sampledAt}
 	var cost search.Cost
 	s.admit = admitScores(p.fits, &cost)

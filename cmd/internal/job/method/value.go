@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/agent/batch"
 	"focus/env/python"
+	"focus/internal/batch/engine"
 	"focus/internal/config/defaults"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
@@ -103,7 +103,7 @@ func (v *Value) warnOfSplit(nodes int, err error) {
 
 // Estimate returns the value of each state in path, or nil where the value model gives none. from is the state before
 // the path.
-func (v *Value) Estimate(ctx context.Context, with batch.Access, from *rollout.State, path []rollout.State) ([]*float64, error) {
+func (v *Value) Estimate(ctx context.Context, with engine.Access, from *rollout.State, path []rollout.State) ([]*float64, error) {
 	if !v.hasScored.Load() {
 		values, err := v.estimateInBatches(ctx, with.Log, from, path)
 		if !errors.Is(err, errNeedsTask) {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"focus/agent/batch"
+	"focus/internal/batch/engine"
 	"focus/rollout"
 )
 
 // estimateWithScores gets the values of a path from a value model that calls `score`. Each batch has only nodes of this
 // path, because a score belongs to one task. The log has each call with its requests, so a resumed run charges the same
 // tokens to the budget.
-func (v *Value) estimateWithScores(ctx context.Context, with batch.Access, from *rollout.State, path []rollout.State) (values []*float64, _ error) {
+func (v *Value) estimateWithScores(ctx context.Context, with engine.Access, from *rollout.State, path []rollout.State) (values []*float64, _ error) {
 	known := &knownMessages{unread: []*rollout.State{&path[len(path)-1]}}
 	for batch := range slices.Chunk(path, v.batches.size) {
 		var in valueInput

@@ -12,9 +12,9 @@ import (
 	"net/http"
 	"strconv"
 
-	"focus/agent/batch"
 	"focus/cmd/internal/program"
 	"focus/cmd/internal/training"
+	"focus/internal/batch/engine"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
 	"focus/policy"
@@ -191,7 +191,7 @@ func handler[R any](serve func(context.Context, R) (any, error)) http.HandlerFun
 }
 
 func refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
-	_ = send(w, status, errorReply{Error: secret.Of(r.Context()).Scrub(err.Error()), NoScore: batch.IsBroken(err)}) // a text can always be encoded
+	_ = send(w, status, errorReply{Error: secret.Of(r.Context()).Scrub(err.Error()), NoScore: engine.IsBroken(err)}) // a text can always be encoded
 }
 
 // send answers with Arrow or JSON. After an error nothing was sent.

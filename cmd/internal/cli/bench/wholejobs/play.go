@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"focus/cmd/internal/cli/bench/harness"
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 )
 
 // connections is the most requests that focus and the raw client have open at once.

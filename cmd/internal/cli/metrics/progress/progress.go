@@ -5,7 +5,7 @@ package progress
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"focus/cmd/internal/job/rundir"
+	"focus/internal/batch/rundir"
 )
 
 // Send takes one value of the metric focus_NAME. labels has names and values in turns.

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 )
 
 // linesOfNames returns, for each visible name that ends in _order, the number of lines on which the browser has drawn it.

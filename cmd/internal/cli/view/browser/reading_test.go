@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/view/viewtest"
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/rollout"
 )
 

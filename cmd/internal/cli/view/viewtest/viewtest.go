@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"focus/cmd/internal/job/rundir"
 	"focus/dataset"
+	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
 	"focus/rollout"
 )
