@@ -91,5 +91,5 @@
 //     turns have the tag fold. Those that have called the tools of the task keep their transitions, so they are
 //     scored and replayed as the others are.
 //
-// The agent does not retry, schedule or write files; [focus/cmd.Job] does.
+// The agent does not retry, schedule or write files; [focus/agent/batch.Job] does.
 package agent

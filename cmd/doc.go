@@ -8,7 +8,7 @@
 //	}.Run(ctx, "runs/first")
 //
 // It plays many tasks at once, tries again after failures, logs the replies, and verifies its files.
-// [focus/dataset.Read] reads them. For a loop of your own without all that, see [focus/agent/group].
+// [focus/dataset.Read] reads them. A program that needs no Keys compiles far less with [focus/agent/batch].
 //
 // # A command line with your own kinds
 //

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// layers go from the bottom to the top, without exceptions. The folders of one layer lie side by side, and do
+// layers go from the bottom to the top. The folders of one layer lie side by side, and do
 // not import each other. A package belongs to the longest folder here that holds it.
 var layers = [][]string{
 	{"rollout", "examples", "docs"}, // the last two only hold files for the program
@@ -30,10 +30,11 @@ var layers = [][]string{
 	{"env", "policy", "search", "dataset"},
 	{"context", "internal/fake"},
 	{"agent"},
+	{"internal/batch"},
+	facesOfTheEngine,
 	{"bench"},
-	{"agent/batch"},
 	{"cmd/internal/program"},
-	{"cmd/internal/job/order", "internal/batch/rundir", "cmd/internal/job/starts", "cmd/internal/job/trial"},
+	{"cmd/internal/job/order", "cmd/internal/job/starts", "cmd/internal/job/trial"},
 	{"cmd/internal/job/method"},
 	{"cmd/internal/job"},
 	{"cmd/internal/training", "cmd/internal/cluster", "cmd/internal/job/kinds"},
@@ -43,6 +44,9 @@ var layers = [][]string{
 	{"cmd"},
 	{"cmd/internal/e2e", "examples/tinylm"}, // programs that run focus
 }
+
+// facesOfTheEngine are the public packages of the engine. They lie above its core, which plays the agent loop.
+var facesOfTheEngine = []string{"agent/batch", "agent/group"}
 
 // layerOf returns the folder of a package and its layer, or -1.
 func layerOf(pkg string) (string, int) {
@@ -54,13 +58,14 @@ func layerOf(pkg string) (string, int) {
 	return "", -1
 }
 
-// A package of the library has the layer of its top-level folder. An entry of its own would let it import upwards.
+// Apart from the faces of the engine, a package of the library has the layer of its top-level folder. An entry of its own
+// would let it import upwards.
 func TestTheLayersHaveNoException(t *testing.T) {
 	for _, folder := range slices.Concat(layers...) {
 		top, _, nested := strings.Cut(folder, "/")
 		isProgram := top == "cmd" || top == "examples"
 		isGroup := path.Dir(folder) == "internal"
-		assert.True(t, !nested || isProgram || isGroup, "%s has a layer of its own: move it, or what it imports", folder)
+		assert.True(t, !nested || isProgram || isGroup || slices.Contains(facesOfTheEngine, folder), "%s has a layer of its own: move it, or what it imports", folder)
 	}
 }
 
@@ -130,7 +135,7 @@ func TestImportsPointDown(t *testing.T) {
 				assert.True(t, other == folder || below < layer, "%s imports %s", pkg, used)
 			} else if strings.HasPrefix(name, "github.com/nats-io/") {
 				assert.Equal(t, "cmd/internal/cluster/queue", pkg, "only the queue knows NATS")
-			} else if pkg == "agent/batch" {
+			} else if pkg == "internal/batch/engine" {
 				assert.NotContains(t, []string{"os", "io/fs", "path/filepath", "flag"}, name, "the engine knows no file or flag")
 			}
 		}
@@ -141,7 +146,7 @@ func TestImportsPointDown(t *testing.T) {
 func TestTheFolderOfARunKnowsNoEngine(t *testing.T) {
 	rundir, ok := packages(t)["internal/batch/rundir"]
 	require.True(t, ok)
-	assert.NotContains(t, rundir.Imports, "focus/agent/batch")
+	assert.NotContains(t, rundir.Imports, "focus/internal/batch/engine")
 }
 
 // Such a test would compile and link the whole program after each edit of its package.

@@ -15,6 +15,7 @@ import (
 	"focus/dataset"
 	"focus/env/reward"
 	"focus/internal/batch/engine"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/secret"
 	"focus/search"
 	"focus/search/credit"
@@ -69,10 +70,7 @@ func (j Job) Run(ctx context.Context, dir string) (dataset.Report, error) {
 	ctx = secret.With(ctx)
 	secrets := secret.Of(ctx) // the job adds its own when it is opened
 	report, err := j.run(ctx, dir, cli.Output(cmp.Or[io.Writer](j.Log, os.Stderr), secrets))
-	if err != nil {
-		return report, scrubbedError{err, secrets}
-	}
-	return report, nil
+	return report, wiring.Scrubbed(err, secrets)
 }
 
 // plan reads Keys, and gives the job the values of the fields.
@@ -110,12 +108,3 @@ func (j Job) run(ctx context.Context, dir string, log io.Writer) (dataset.Report
 	}
 	return sum.Verified, err
 }
-
-// scrubbedError hides secrets as the command line does, since callers print errors.
-type scrubbedError struct {
-	error
-	secrets *secret.Set
-}
-
-func (e scrubbedError) Error() string { return e.secrets.Scrub(e.error.Error()) }
-func (e scrubbedError) Unwrap() error { return e.error }

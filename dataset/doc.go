@@ -11,7 +11,7 @@
 //		train(row.TokenIDs, row.LossMask, row.Advantages)
 //	}
 //
-// [focus/cmd.Job] writes a whole run. To write one yourself, get the rows of each task from [focus/agent/group]:
+// [focus/agent/batch.Job] writes a whole run. To write one yourself, get the rows of each task from [focus/agent/group]:
 //
 //	w, err := dataset.Create(dataset.Config{Dir: dir, Metadata: dataset.Metadata{RunID: "mine"}})
 //	rows, err := player.Rows(searched, estimator)

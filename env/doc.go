@@ -20,7 +20,7 @@
 // Set Score too. Without it, a rollout that ends with no answer has no reward, and so it is
 // missing from the mean.
 //
-// Give the environment to [focus/agent.Config], alone or in a [focus/cmd.Job]. A tool that
+// Give the environment to [focus/agent.Config], alone or in a [focus/agent/batch.Job]. A tool that
 // changes the state or ends the episode returns an [Effect]. For a game in plain text, set
 // [ToolConfig].Reply. For tools that differ by task or change in a step, set
 // [ToolConfig].Offer. For anything else, implement [Env]. The task families that come with

@@ -1,6 +1,6 @@
 // Package search decides where the rollouts of a task branch. It grows one tree of checkpoints for each task.
 //
-// Choose a built-in strategy, such as [Group] or [Pairs], or write a [Func]. Either can stand in cmd.Job.Search. This
+// Choose a built-in strategy, such as [Group] or [Pairs], or write a [Func]. Either can stand in batch.Job.Search. This
 // one plays two steps of four rollouts, and finishes each of them twice:
 //
 //	search.Func{Run: func(ctx context.Context, t *search.FuncTree) error {

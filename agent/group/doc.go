@@ -9,8 +9,8 @@
 //	rows, err := player.Rows(tree, credit.Estimator{Method: credit.TD{Form: credit.TDLOO}})
 //	err = writer.Write(rows)
 //
-// Use it for a loop of your own. The engine of [focus/agent/batch] plays the task, with the retries of a job.
-// [focus/cmd.Job] does the same for a whole run, and adds rewards beside the environment's own, teachers and judges.
+// Use it for a loop of your own. The engine plays the task, with the retries of a job.
+// [focus/agent/batch.Job] does the same for a whole run, and adds rewards beside the environment's own.
 //
 // Invariants:
 //

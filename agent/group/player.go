@@ -20,7 +20,7 @@ import (
 	"focus/search/value"
 )
 
-// Config has the parts of a [Player]. They mean the same as in [focus/cmd.Job].
+// Config has the parts of a [Player]. They mean the same as in [focus/agent/batch.Job].
 type Config struct {
 	// Agent has the policy, the environment, the context manager, the limits and the seed. The environment must give
 	// rewards. Tool calls always get unique ids, as in a job.

@@ -17,7 +17,7 @@ from pathlib import Path
 
 TARGETS = ["linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"]
 VERSION_FILES = [
-    "cmd/internal/job/version.go",
+    "internal/host/release/version.go",
     "python/focus_rollouts/__init__.py",
     "python/pyproject.toml",
 ]

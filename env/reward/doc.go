@@ -1,5 +1,5 @@
 // Package reward scores rollouts after they have ended. [Func] makes a reward of a function, for the field Rewards of
-// [focus/cmd.Job]:
+// [focus/agent/batch.Job]:
 //
 //	short := reward.Func("short", func(_ context.Context, s reward.Sample) (float64, error) {
 //		if s.Answer() != s.Truth() {

@@ -9,7 +9,7 @@
 //		return err
 //	}
 //	defer model.Close()
-//	err = model.Probe(ctx) // a cmd.Job does that itself
+//	err = model.Probe(ctx) // a job does that itself
 //
 // # Rules
 //

@@ -1,6 +1,6 @@
 // Package credit computes the advantages of the rollouts of one task, which form a group or a tree.
 //
-// An [Estimator] is what [focus/cmd.Job] and [focus/agent/group.Player.Rows] take:
+// An [Estimator] is what [focus/agent/batch.Job] and [focus/agent/group.Player.Rows] take:
 //
 //	e := credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}
 //

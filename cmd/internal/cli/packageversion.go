@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/job"
+	"focus/internal/host/release"
 )
 
 // packageFlag has the version of the Python package that has started the command. Only the package of the same release
@@ -22,10 +22,10 @@ func checkPackage(root *cobra.Command) {
 	version := flags.String(packageFlag, "", "the `version` of the Python package that starts the command")
 	flags.Lookup(packageFlag).Hidden = true
 	root.PersistentPreRunE = func(*cobra.Command, []string) error {
-		if *version == "" || *version == job.Release {
+		if *version == "" || *version == release.Number {
 			return nil
 		}
-		return refused(fmt.Errorf("the Python package has the version %s, and the program has %s: %s", *version, job.Release, installBoth))
+		return refused(fmt.Errorf("the Python package has the version %s, and the program has %s: %s", *version, release.Number, installBoth))
 	}
 }
 
@@ -34,5 +34,5 @@ func requirePackage(c *cobra.Command) error {
 	if c.Flags().Changed(packageFlag) {
 		return nil
 	}
-	return refused(errors.New("the Python package is older than the program, which has the version " + job.Release + ": " + installBoth))
+	return refused(errors.New("the Python package is older than the program, which has the version " + release.Number + ": " + installBoth))
 }

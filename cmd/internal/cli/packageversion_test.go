@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/cmd/internal/job"
+	"focus/internal/host/release"
 )
 
 func TestAPythonPackageOfAnotherVersionIsRefused(t *testing.T) {
@@ -17,8 +17,8 @@ func TestAPythonPackageOfAnotherVersionIsRefused(t *testing.T) {
 	} {
 		code, _, errs := focus(t, args...)
 		assert.Equal(t, ExitRefused, code, args)
-		assert.Regexp(t, job.Release+": install both together", errs, args)
+		assert.Regexp(t, release.Number+": install both together", errs, args)
 	}
-	code, _, errs := focus(t, "version", "--package-version="+job.Release)
+	code, _, errs := focus(t, "version", "--package-version="+release.Number)
 	assert.Equal(t, ExitDone, code, errs)
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/cli/serve"
-	"focus/cmd/internal/job"
 	"focus/cmd/internal/job/kinds"
 	"focus/internal/client/hub"
+	"focus/internal/host/release"
 	"focus/policy"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
@@ -114,7 +114,7 @@ func serveConfig(p *tinylm.Policy, tok tinyTokenizer, name string, seqs, queue i
 	}
 	return serve.Config{
 		Model: name, Window: p.Abilities().Window, Score: p.Score, Vocab: p.Engine().Model().Vocab, EOS: p.Engine().Model().EOS,
-		Tokenizer: tok, MaxSeqs: seqs, MaxQueue: queue, Version: "focus-" + job.Version(), Log: slog.Default(),
+		Tokenizer: tok, MaxSeqs: seqs, MaxQueue: queue, Version: "focus-" + release.Version(), Log: slog.Default(),
 		ScoreTop: p.Abilities().ScoreTop, Source: "<embedded>", Hosts: []string{"localhost"},
 		// The server has its own name for the weights, which comes with a later request.
 		LoadWeights: func(ctx context.Context, folder string) error {

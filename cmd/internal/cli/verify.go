@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/job"
 	"focus/dataset"
 	"focus/internal/batch/rundir"
+	"focus/internal/host/release"
 	"focus/rollout"
 )
 
@@ -81,7 +81,9 @@ func isOfJob(dir string) bool {
 }
 
 // versionText is what `focus version` and `focus --version` print after the name.
-func versionText() string { return fmt.Sprintf("%s, format %d", job.Version(), dataset.FormatVersion) }
+func versionText() string {
+	return fmt.Sprintf("%s, format %d", release.Version(), dataset.FormatVersion)
+}
 
 func versionCommand() *cobra.Command {
 	var asJSON bool
@@ -91,7 +93,7 @@ func versionCommand() *cobra.Command {
 		Args:  exactly(0, "none"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if asJSON {
-				return printJSON(c.OutOrStdout(), map[string]any{"version": job.Release, "commit": job.Commit(), "format": dataset.FormatVersion})
+				return printJSON(c.OutOrStdout(), map[string]any{"version": release.Number, "commit": release.Commit(), "format": dataset.FormatVersion})
 			}
 			c.Println("focus " + versionText())
 			return nil

@@ -8,13 +8,13 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"focus/cmd/internal/job"
+	"focus/internal/host/release"
 )
 
 // build names this program. If its version does not say which source it has, a hash of its file does.
 var build = sync.OnceValue(func() string {
-	version := job.Version()
-	if job.Commit() != "" {
+	version := release.Version()
+	if release.Commit() != "" {
 		return version
 	}
 	path, _ := os.Executable() // then Open fails

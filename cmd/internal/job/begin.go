@@ -13,8 +13,10 @@ import (
 	"focus/dataset"
 	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
+	"focus/internal/host/release"
 )
 
 // begin starts a run in the locked output folder, or resumes the run that is there. An earlier process may have died
@@ -89,7 +91,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 	f := rundir.File{
 		FormatVersion: p.Config.Output.LargeColumns.Format(), RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
 		Config: p.JSON, Policy: l.Model.Can.Description, Parser: l.Parser, Tasks: l.Schedule.Planned, TasksSHA256: l.Sources.fingerprint(),
-		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.Sources.solvedHash(), Warnings: l.firstWarnings(ctx), Version: Version(), Teachers: l.teachers.described,
+		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.Sources.solvedHash(), Warnings: l.firstWarnings(ctx), Version: release.Version(), Teachers: l.teachers.described,
 	}
 	f.Rules = rundir.Rules
 	f.Predecessors = p.predecessors
@@ -107,7 +109,8 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 // metadata returns the metadata of every file of the run.
 func (l *Live) metadata() (dataset.Metadata, error) {
 	p := l.Plan
-	params, err := json.Marshal(l.Algorithm.Estimate)
+	e := l.Algorithm.Estimate
+	params, err := json.Marshal(wiring.EstimatorParams{ID: e.ID, Options: e.Options, Fold: e.Fold})
 	if err != nil {
 		return dataset.Metadata{}, fmt.Errorf("write the parameters of estimator %s: %w", p.Config.Credit.Kind, err)
 	}

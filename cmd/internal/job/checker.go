@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
-	"focus/agent"
 	"focus/cmd/internal/job/method"
-	contexts "focus/context"
 	"focus/internal/batch/wiring"
-	"focus/internal/turn/opening"
-	"focus/policy"
+	"focus/rollout"
 )
 
 // sourceChecker makes the checks at the start. It refuses a source that does not work with the policy, the search,
@@ -47,35 +43,19 @@ func (ck sourceChecker) rehearse(ctx context.Context, from *Source) error {
 	if from.isFarTooLong(from.first, ck.model.Can.Window) {
 		return nil // the rollouts report that the prompt is too long, without tokenizing all of it
 	}
-	s, err := can.Start(ctx, from.first, "rehearsal")
-	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
-		return c.underContext(bad)
-	}
-	if errors.Is(err, opening.ErrEmpty) {
-		return err
-	}
-	if err != nil {
-		return nil
-	}
-	defer agent.Release(s)
-	if _, err := can.Next(s); err != nil && (!c.Tasks.SkipBadRows || errors.Is(err, policy.ErrNoPictures)) {
-		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
-	}
-	a, isAgent := from.Player.(wiring.Loop)
-	if rehearse := contexts.AbilitiesOf(from.agent.Context).Rehearse; rehearse != nil && isAgent {
-		own, err := a.ForTask(&s.Task)
-		if err != nil {
-			return err
-		}
-		if err := rehearse(ctx, s, own); err != nil {
-			return c.underContext(err)
-		}
-		from.Plan.warnOfLostTexts(from.agent.Context, s.Workspace, own.Tools(s))
-	}
-	if ck.algorithm.Values.Try != nil {
-		return c.Value.Under(ck.algorithm.Values.Try(ctx, s))
-	}
-	return nil
+	return wiring.Rehearsal{
+		Player: from.Player, Manager: from.agent.Context, Task: from.first, MayBeBad: c.Tasks.SkipBadRows,
+		OfManager: c.underContext, OfPolicy: c.Policy.Under,
+		AfterManager: func(s rollout.State, tools []rollout.ToolSchema) {
+			from.Plan.warnOfLostTexts(from.agent.Context, s.Workspace, tools)
+		},
+		AtStart: func(s rollout.State) error {
+			if ck.algorithm.Values.Try == nil {
+				return nil
+			}
+			return c.Value.Under(ck.algorithm.Values.Try(ctx, s))
+		},
+	}.Run(ctx)
 }
 
 // rehearseCredit tries an advantage estimator in Python on made-up groups that have the shape and the rewards of a

@@ -89,7 +89,7 @@ func checkGiven(g Given, doc *config.Document) error {
 		errs = append(errs, errors.New("Agent.Env: each source of a mixture opens its own environment; add yours with RegisterEnv and use a job file"))
 	}
 	if isMixture && len(g.Rewards) > 0 {
-		errs = append(errs, errors.New("Rewards: each source of a mixture has its own rewards; add yours with Register and name them in Keys"))
+		errs = append(errs, errors.New("Job.Rewards: each source of a mixture has its own rewards; add yours with Register and name them in Keys"))
 	}
 	return errors.Join(errs...)
 }

@@ -78,16 +78,16 @@ func MethodsOf(d Deps) *method.Job {
 // Estimate.
 type Estimator struct {
 	// ID names the estimator in the files of the run. Empty: its kind in the job file.
-	ID string `json:"id,omitempty"`
+	ID string
 	// Options are those of Method; nil if there is no method.
-	Options *credit.Options `json:"options,omitempty"`
+	Options *credit.Options
 	// Fold are the rules that reward and punish single turns; nil for none.
-	Fold *shaping.FoldRules `json:"fold,omitempty"`
+	Fold *shaping.FoldRules
 	// Method lets the kind `combine` add this estimator to others; nil if it cannot be
 	// added.
-	Method credit.Method `json:"-"`
+	Method credit.Method
 	// Estimate computes the advantages of one tree. It is required.
-	Estimate func(credit.Tree) (*credit.Credit, error) `json:"-"`
+	Estimate func(credit.Tree) (*credit.Credit, error)
 
 	distill Distill
 }

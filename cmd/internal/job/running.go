@@ -46,7 +46,9 @@ type running struct {
 }
 
 func (r *running) Write(g engine.Group) error {
-	r.warnOfReplies(g.Rows.Samples)
+	if !r.Evaluates {
+		adviser.WarnOfReplies(r.live.Plan.Warnings, r.live.Model.Can, g.Rows.Samples)
+	}
 	var outcome Outcome
 	if r.memory != nil {
 		outcome = r.live.Sources.OutcomeOf(g)
@@ -136,13 +138,10 @@ const reportEvery = time.Second
 // refreshEvery is the number of reports after which the stored warnings get newer counts.
 const refreshEvery = 60
 
-// sealEvery is how long a group waits at most until its file is closed and a reader sees it. Files
-// become larger as the run becomes longer, so that their number stays small.
+// sealEvery is how long a group waits at most until a reader sees it.
 func (r *running) sealEvery() time.Duration {
-	return max(minSeal, time.Duration(r.elapsed()/20*float64(time.Second)))
+	return rundir.SealEvery(time.Duration(r.elapsed() * float64(time.Second)))
 }
-
-const minSeal = 10 * time.Second
 
 // elapsed returns the time of the run in seconds.
 func (r *running) elapsed() float64 { return r.files.Before.Elapsed + time.Since(r.started).Seconds() }

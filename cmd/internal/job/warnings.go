@@ -120,33 +120,16 @@ func (r *running) skipWarning() string {
 // in lists of their own, and gives the warnings about teachers. It also works if the job is only partly open.
 func (l *Live) Gather() {
 	channel := l.Plan.Warnings
-	// The policy's warnings with codes are added before its plain texts. So a text is added only if no warning with a
-	// code has it.
-	channel.Add(l.Model.Can.Notices...)
-	channel.WarnEach(notice.PolicyOwn, l.Model.Can.Warnings...)
+	adviser.GatherFromPolicy(channel, l.Model.Can)
 	for _, s := range l.Sources {
 		if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
 			s.Plan.gatherFromTasks(set, channel)
 		}
 		if s.Env != nil {
-			gatherFrom(s.Env.Abilities(), channel)
+			adviser.GatherFromEnv(channel, s.Env.Abilities())
 		}
 		l.teachers.warn(s)
 	}
-}
-
-// gatherFrom copies the warnings of an environment into a channel.
-func gatherFrom(can env.Abilities, channel *notice.Channel) {
-	// The plain texts are read before the warnings with codes. So a warning that arrives between the two reads is added
-	// with its code.
-	var texts []string
-	if can.Warnings != nil {
-		texts = can.Warnings()
-	}
-	if can.Notices != nil {
-		channel.Add(can.Notices()...)
-	}
-	channel.WarnEach(notice.EnvOwn, texts...)
 }
 
 // pictureTokenLoss counts the rollouts in which the model has sampled a token that only an image may have.

@@ -19,6 +19,7 @@ import (
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/host/ctxsync"
+	"focus/internal/host/release"
 	"focus/internal/turn/picture"
 	"focus/policy"
 	"focus/rollout"
@@ -244,7 +245,7 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 	err = s.await(ctx, func() bool {
 		r, c := s.run, s.run.Plan.Config
 		d = Description{
-			Dir: r.Dir, Tasks: r.Schedule.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version, Release: job.Release,
+			Dir: r.Dir, Tasks: r.Schedule.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version, Release: release.Number,
 			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.ContextKinds(),
 			Rollouts: r.Algorithm.Strategy.Rollouts, Branches: r.Algorithm.Strategy.Inner(), Policy: r.Model.Can.Description, Objects: r.Plan.Caller != nil,
 			LogFormat: string(c.Run.LogFormat), SearchRemembers: r.Algorithm.SearchMemory().IsUsed(),

@@ -7,7 +7,7 @@ import (
 	"log"
 
 	"focus/agent"
-	"focus/cmd"
+	"focus/agent/batch"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env/notes"
@@ -21,10 +21,10 @@ func main() {
 	segments := contexts.Segments{Tokens: 8}               // a tree can fork after every 8 tokens of a reply
 	fold := must(contexts.NewSummarize(contexts.SummarizeConfig{Trigger: contexts.Turns{Every: 2}, MaxFolds: 1}))
 
-	job := cmd.Job{
+	job := batch.Job{
 		Agent:  agent.Config{Policy: model, Env: lookup, Context: must(contexts.Combine(segments, fold))},
 		Search: search.Pairs{Roots: 4, Steps: 4}, // 4 rollouts, and each forks after 4 segments
-		Keys:   "tasks: {count: 1}",
+		Count:  1,
 	}
 	report := must(job.Run(context.Background(), "runs/go")) // writes the Arrow files
 	fmt.Println(report.Rollouts, "rollouts, sequences:", report.Kinds)

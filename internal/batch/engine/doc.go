@@ -1,4 +1,4 @@
-// Package engine is the engine. It plays tasks: it grows the search tree of each, gets its rewards, computes its
+// Package engine plays tasks: it grows the search tree of each, gets its rewards, computes its
 // advantages and makes its rows. Tasks come from a [Feed] and groups go to a [Sink]. The engine knows
 // no file, flag or folder. It counts nothing for a summary: it reports events to [Config].Observer.
 //

@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"focus/dataset"
 	"focus/internal/batch/tally"
@@ -73,6 +74,10 @@ func Open(c dataset.Config, sizeLimit SizeLimit) (*Files, error) {
 	f.noteGrowth(f.Counts.Groups)
 	return f, nil
 }
+
+// SealEvery returns how long a group waits at most until its file is closed and a reader sees it, in a run of this age.
+// Files become larger as the run becomes longer, so that their number stays small.
+func SealEvery(age time.Duration) time.Duration { return max(10*time.Second, age/20) }
 
 // storedCounts is the field counts of the manifest. The bookmark is there because it must change together with the
 // list of shards.

@@ -2,7 +2,7 @@ package rundir
 
 import (
 	"focus/internal/batch/tally"
-	"focus/internal/client/downloads"
+	"focus/internal/client/downloads/requests"
 	"focus/internal/resume/replies"
 	"focus/policy"
 )
@@ -42,5 +42,5 @@ type Progress struct {
 	// Replies says where the replies came from since the process started.
 	Replies replies.Counts `json:"replies"`
 	// Downloads has the requests of sandboxes since the process started, by host.
-	Downloads downloads.Counts `json:"downloads,omitempty"`
+	Downloads requests.Counts `json:"downloads,omitempty"`
 }

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"focus/dataset"
@@ -62,6 +64,16 @@ func Delete(claim *Claim, dir string) error {
 		return fmt.Errorf("replace %s: %w", dir, err)
 	}
 	return nil
+}
+
+// DeleteRows deletes all that a run has made of its replies, so that it can be made again. run.json, the log of replies
+// and the pictures that the log names stay. The folder is locked.
+func DeleteRows(claim *Claim, dir string) error {
+	stays := func(pattern string) bool {
+		folder := path.Dir(pattern)
+		return pattern == RunName || folder == RepliesName || folder == picture.Folder
+	}
+	return deleteMatches(claim, dir, slices.DeleteFunc(slices.Clone(filesOfRun), stays))
 }
 
 // DeleteReplies deletes the log of replies of the run in dir.

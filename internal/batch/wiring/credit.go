@@ -46,6 +46,13 @@ func Complete(e credit.Estimator) (credit.Estimator, *shaping.FoldRules) {
 	return e, nil
 }
 
+// EstimatorParams is [focus/dataset.Metadata].EstimatorParams.
+type EstimatorParams struct {
+	ID      string             `json:"id,omitempty"`
+	Options *credit.Options    `json:"options,omitempty"`
+	Fold    *shaping.FoldRules `json:"fold,omitempty"`
+}
+
 // Values returns the value model of a Go function. Its values are not logged, because nothing can tell whether a later
 // run has the same function.
 func Values(f value.Func) *engine.Values {

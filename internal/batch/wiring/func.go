@@ -86,14 +86,25 @@ func (p *FuncPlanner) BeginRehearsal() { p.IsRehearsal = true }
 
 // Plan gets the next round from the function, and returns the number of its expansions.
 func (p *FuncPlanner) Plan(ctx context.Context, with engine.Access, turns int) (picks int, err error) {
-	return p.PlanWith(ctx, search.Abilities{MaxTurns: turns, Text: func(ids []rollout.TokenID) string {
+	text := func(ids []rollout.TokenID) string {
 		can := with.Policy.Abilities()
 		if can.Text != nil {
 			return can.Text(ids)
 		}
-		text, _ := can.Decode(ids)
-		return text
-	}})
+		decoded, _ := can.Decode(ids)
+		return decoded
+	}
+	return p.PlanWith(ctx, search.Abilities{
+		MaxTurns: turns, Text: text,
+		Ask: refused[search.Question, search.Reply]("Ask"), Score: refused[rollout.ScoreRequest, rollout.ScoreResult]("Score"),
+	})
+}
+
+// refused returns an ability of a search that stops the job.
+func refused[In, Out any](method string) func(context.Context, []In, func(search.Cost) bool) ([]Out, search.Cost, error) {
+	return func(context.Context, []In, func(search.Cost) bool) ([]Out, search.Cost, error) {
+		return nil, search.Cost{}, blame.Mark(blame.Job, fmt.Errorf("the search calls %s, so use cmd.Job, which takes the same parts", method))
+	}
 }
 
 // PlanWith is [FuncPlanner.Plan] with the given abilities.

@@ -1,7 +1,6 @@
 package wiring
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,7 +25,7 @@ const (
 	DefaultOutageWait  = 15 * time.Minute
 )
 
-// Parts has the values that a Go program gives to a run. [focus/cmd.Job] describes the fields. Each can be zero.
+// Parts has the values that a Go program gives to a run. [focus/agent/batch.Job] describes the fields. Each can be zero.
 type Parts struct {
 	Agent  agent.Config
 	Search interface {
@@ -61,12 +60,7 @@ func (p Parts) Validate() error {
 		refuse(r.Name == "" || r.Score == nil, fmt.Sprintf("Rewards[%d]: needs Name and Score; reward.Func makes a reward of a function", i))
 		refuse(isTaken, fmt.Sprintf("Rewards[%d]: an earlier reward has the name %q too; set its Name", i, r.Name))
 	}
-	sp := a.Sampling
-	if !SetsSampling(sp) {
-		sp.Temperature = 1
-	}
-	sp.TopP = cmp.Or(sp.TopP, 1)
-	errs = append(errs, CheckSampling(sp))
+	errs = append(errs, CheckSampling(Sampling(a.Sampling)))
 	if p.Search != nil {
 		errs = append(errs, Under("search", p.Search.Validate()))
 	}
@@ -75,14 +69,6 @@ func (p Parts) Validate() error {
 		errs = append(errs, Under("credit", e.Validate()))
 	}
 	return errors.Join(errs...)
-}
-
-// Under puts the name of a part before an error. Nil stays nil.
-func Under(part string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%s: %w", part, err)
 }
 
 // EngineRewards returns Rewards in the form that the engine takes. The run does not close them.

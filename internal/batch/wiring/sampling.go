@@ -1,6 +1,7 @@
 package wiring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,4 +67,14 @@ func CheckArrays(ctx context.Context, can policy.Abilities, sp rollout.SamplingP
 		return fmt.Errorf("the policy %s gives none: remove the key, or use policy: {kind: server}", can.Description.Kind)
 	}
 	return nil
+}
+
+// Sampling returns the parameters that a Go program has chosen, with their defaults. As in agent.New, a temperature of 0
+// beside another parameter is greedy sampling.
+func Sampling(sp rollout.SamplingParams) rollout.SamplingParams {
+	if !SetsSampling(sp) {
+		sp.Temperature = 1
+	}
+	sp.TopP = cmp.Or(sp.TopP, 1)
+	return sp
 }

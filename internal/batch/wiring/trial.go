@@ -77,7 +77,7 @@ func ForksOnlyAtRoot(s search.Strategy, m contexts.Manager, hasOneReply bool) bo
 	}
 	// Segments and folds give even a single reply places to branch.
 	_, isWhole := contexts.AbilitiesOf(m).Options.(contexts.AppendOnly)
-	return (isWhole || m == nil) && hasOneReply
+	return isWhole && hasOneReply
 }
 
 // HasOneReply reports whether each rollout of the agent loop is known to end with its first reply. The player is nil

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"focus/internal/client/downloads/requests"
 )
 
 // Cause says why a request got no answer.
@@ -83,34 +85,9 @@ func sortedFailures(byKey map[string]Failure) []Failure {
 	return slices.SortedFunc(maps.Values(byKey), func(a, b Failure) int { return strings.Compare(a.Host+" "+a.Key, b.Host+" "+b.Key) })
 }
 
-// Count has the requests for one host.
-type Count struct {
-	// Fetched counts the answers that came from the host, and Cached those from the cache.
-	Fetched int64 `json:"fetched"`
-	Cached  int64 `json:"cached"`
-	// Failed counts the requests that got no answer, and Refused those that focus did not pass on.
-	Failed  int64 `json:"failed"`
-	Refused int64 `json:"refused"`
-}
-
-// Counts has the requests by host.
-type Counts map[string]Count
-
-// maxHosts bounds [Counts], because a model can invent hosts. Further ones are counted together.
-const maxHosts = 200
-
-// Add adds other counts.
-func (c *Counts) Add(other Counts) {
-	for _, host := range slices.Sorted(maps.Keys(other)) {
-		if *c == nil {
-			*c = Counts{}
-		}
-		more := other[host]
-		sum, known := (*c)[host]
-		if !known && len(*c) >= maxHosts {
-			host = "others"
-			sum = (*c)[host]
-		}
-		(*c)[host] = Count{sum.Fetched + more.Fetched, sum.Cached + more.Cached, sum.Failed + more.Failed, sum.Refused + more.Refused}
-	}
-}
+type (
+	// Count has the requests for one host.
+	Count = requests.Count
+	// Counts has the requests by host.
+	Counts = requests.Counts
+)

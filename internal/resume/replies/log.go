@@ -133,7 +133,13 @@ type Counts struct {
 // Open opens the log in dir. The folder is made with the first entry. The log also answers
 // from the folders of other runs, and copies what is used of them. The pictures of each log lie beside its folder.
 func Open(dir string, h Header, others ...string) (*Log, error) {
-	return openLog(dir, h, nil, others)
+	return openLog(dir, h, nil, earlier, others)
+}
+
+// OpenForOtherCode is [Open] for a life whose code may not be that of the earlier ones. Their entries count as those of
+// another run, so the log gives their replies, but not what their environments and methods have answered.
+func OpenForOtherCode(dir string, h Header, others ...string) (*Log, error) {
+	return openLog(dir, h, nil, another, others)
 }
 
 // InMemory returns a log that writes no file, and leaves pictures where they are. It serves the retries of one task, and
@@ -145,10 +151,11 @@ func InMemory() *Log {
 // Resume is [Open] for a run that stores [Log.Bookmark] with its groups. It reads the log in dir from the last stored
 // bookmark on.
 func Resume(dir string, h Header, from Bookmark, others ...string) (*Log, error) {
-	return openLog(dir, h, &unsettled{from: from, numbers: map[int16]int{}, first: map[uint64]Bookmark{}}, others)
+	return openLog(dir, h, &unsettled{from: from, numbers: map[int16]int{}, first: map[uint64]Bookmark{}}, earlier, others)
 }
 
-func openLog(dir string, h Header, u *unsettled, others []string) (*Log, error) {
+// openLog opens a log. own is the origin that the entries in dir get.
+func openLog(dir string, h Header, u *unsettled, own origin, others []string) (*Log, error) {
 	l := &Log{
 		Create: func(path string) (io.WriteCloser, error) { return os.Create(path) },
 		Remove: os.Remove,
@@ -168,7 +175,7 @@ func openLog(dir string, h Header, u *unsettled, others []string) (*Log, error) 
 	l.unsettled = u
 	l.resent += from.Resent
 	var err error
-	if l.next, err = l.load(dir, earlier, from); err != nil {
+	if l.next, err = l.load(dir, own, from); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	// If somebody has deleted the log, a new file must not get a place before the bookmark.

@@ -19,6 +19,7 @@ import (
 	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
+	"focus/internal/host/release"
 	"focus/policy"
 	"focus/policy/server"
 	"focus/rollout"
@@ -65,7 +66,7 @@ var errSkipTasks = errors.New("the servers have failed a check")
 // Rehearse tests the servers of a job, and plays its first tasks into a temporary folder.
 func Rehearse(ctx context.Context, plan *job.Plan, o RehearsalOptions) (Rehearsal, error) {
 	ctx = plan.Hiding(ctx)
-	r := Rehearsal{Focus: job.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Job: plan.JSON}
+	r := Rehearsal{Focus: release.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Job: plan.JSON}
 	dir, err := os.MkdirTemp("", "focus-doctor-")
 	if err != nil {
 		return r, err

@@ -15,12 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/agent/batch"
 	"focus/cmd"
 	"focus/cmd/internal/job"
 	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/env/reward"
 	"focus/internal/testkit/slowtest"
 	"focus/parser"
 	"focus/policy"
@@ -85,9 +87,29 @@ func goJob(t *testing.T) (cmd.Job, *lentModel) {
 	return cmd.Job{Agent: agent.Config{Policy: model, Env: sums, Seed: 3, MaxSteps: 6}, Keys: "tasks: {count: 6}\n", Log: io.Discard}, model
 }
 
+// engineJob returns a job of [goJob] for package batch.
+func engineJob(j cmd.Job) batch.Job {
+	return batch.Job{Agent: j.Agent, Search: j.Search, Credit: j.Credit, Rewards: j.Rewards, Value: j.Value, Count: 6, Log: j.Log}
+}
+
+// forkLate plays two steps, and then four ends. It does not tell its size.
+func forkLate(_ context.Context, t *search.FuncTree) error {
+	trunk, err := t.Expand(search.Fork{From: t.Root.Times(1), Steps: 2})
+	if err == nil {
+		_, err = t.Expand(search.Fork{From: trunk[0].End().Times(4)})
+	}
+	return err
+}
+
+var fewReplies = reward.Func("few", func(_ context.Context, s reward.Sample) (float64, error) {
+	return -0.1 * float64(len(s.Episode().Replies)), nil
+})
+
 func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 	slowtest.Mark(t)
 	notes, err := contexts.NewSummarize(contexts.SummarizeConfig{Trigger: contexts.Turns{Every: 2}})
+	require.NoError(t, err)
+	cutAndFolded, err := contexts.Combine(contexts.Segments{Tokens: 40}, notes)
 	require.NoError(t, err)
 	const notesKeys = "context={kind: summarize, trigger: {kind: turns, every: 2}}"
 	tree := search.TreeGRPO{Trees: 2, Nodes: 3, Rounds: 1, Keep: 2}
@@ -98,6 +120,8 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 	isFold := func(s *dataset.Sample) bool { return s.Kind == dataset.KindFold }
 	r := cmd.Builtin()
 	cmd.RegisterPolicy(r, "lent", "", func(none) (policy.Policy, error) { return newLentModel(), nil })
+	cmd.RegisterStrategy(r, "late", "", func(none) (search.Strategy, error) { return search.Func{Run: forkLate}.Strategy(), nil })
+	cmd.RegisterReward(r, "few", "", func(none) (reward.Reward, error) { return fewReplies, nil })
 
 	digests := map[string]string{}
 	for _, c := range []struct {
@@ -128,6 +152,15 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 		{"penalties of FoldGRPO", func(j *cmd.Job) {
 			j.Credit.Method = credit.Combine{Terms: []credit.Term{{Weight: 1, Method: credit.FoldShape{Base: credit.BaseGRPO, Lo: -1, Hi: 1}}}}
 		}, []string{"credit={kind: combine, terms: [{method: {kind: fold, lo: -1}}]}"}, learns},
+		{"segments, folds and a tree", func(j *cmd.Job) {
+			j.Agent.Context = cutAndFolded
+			j.Search = search.Pairs{Roots: 2, Steps: 2}
+		}, []string{"context=[{kind: segments, tokens: 40}, {kind: summarize, trigger: {kind: turns, every: 2}}]", "search={kind: pairs, roots: 2, steps: 2}"}, isFold},
+		{"a function of unknown size", func(j *cmd.Job) { j.Search = search.Func{Run: forkLate} }, []string{"search=late"}, learns},
+		{"rewards and sampling", func(j *cmd.Job) {
+			j.Rewards = []reward.Reward{reward.Env(), fewReplies}
+			j.Agent.Sampling.Temperature = 0.5
+		}, []string{"reward=[env, few]", "sampling.temperature=0.5"}, learns},
 		{"a search from Keys", func(j *cmd.Job) { j.Keys += "search: tree-grpo" }, []string{"search=tree-grpo"}, learns},
 		{"a parser that finds no call", func(j *cmd.Job) {
 			jamba, _ := parser.Named("jamba")
@@ -149,6 +182,11 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 			require.Equal(t, want.Verified.Digest, got.Digest)
 			require.Empty(t, digests[got.Digest], "another case has the same rows")
 			digests[got.Digest] = c.name
+			if !strings.Contains(j.Keys, "search") {
+				byEngine, err := engineJob(j).Run(t.Context(), newDir(t))
+				require.NoError(t, err)
+				require.Equal(t, want.Verified.Digest, byEngine.Digest, "package batch")
+			}
 
 			run, err := dataset.Read(dir)
 			require.NoError(t, err)
@@ -163,17 +201,35 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 }
 
 func TestGoJobIsReadByTheCommands(t *testing.T) {
+	dir, log := ranAbove(t, cmd.Job.Run)
+	require.Contains(t, log, "each task has one rollout")
+	requireReadable(t, dir)
+}
+
+func TestARunOfPackageBatchIsReadByTheCommands(t *testing.T) {
+	dir, _ := ranAbove(t, func(j cmd.Job, ctx context.Context, dir string) (dataset.Report, error) {
+		return engineJob(j).Run(ctx, dir)
+	})
+	requireReadable(t, dir)
+}
+
+// ranAbove runs six tasks with one rollout each, which is a success above 0.25.
+func ranAbove(t *testing.T, run func(cmd.Job, context.Context, string) (dataset.Report, error)) (dir, printed string) {
+	t.Helper()
 	j, _ := goJob(t)
 	var err error
 	j.Search, err = search.Spread{SolvedAbove: new(0.25)}.On(search.Group{Size: 1}.Strategy())
 	require.NoError(t, err)
 	var log bytes.Buffer
 	j.Log = &log
-	dir := newDir(t)
-	_, err = j.Run(t.Context(), dir)
+	dir = newDir(t)
+	_, err = run(j, t.Context(), dir)
 	require.NoError(t, err)
-	require.Contains(t, log.String(), "each task has one rollout")
+	return dir, log.String()
+}
 
+func requireReadable(t *testing.T, dir string) {
+	t.Helper()
 	for command, says := range map[string]string{"verify": "complete", "inspect": "above 0.25"} {
 		code, out, errs := focus(t, command, dir)
 		require.Equal(t, cmd.ExitDone, code, errs)
@@ -187,7 +243,7 @@ func TestGoJobIsReadByTheCommands(t *testing.T) {
 	}}
 	require.Equal(t, cmd.ExitDone, cmd.Run(ctx, cmd.Builtin(), []string{"view", dir, "--addr", "127.0.0.1:0"}, io.Discard, errs), errs.text.String())
 
-	_, err = job.PlanReplay(cmd.Builtin(), dir)
+	_, err := job.PlanReplay(cmd.Builtin(), dir)
 	require.ErrorContains(t, err, "focus help go")
 }
 

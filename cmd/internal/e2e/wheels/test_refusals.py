@@ -77,7 +77,7 @@ class Release(unittest.TestCase):
         self.assert_refused(["out"], "the commit has the tag v0.0.7")
 
     def test_program_of_another_version(self):
-        (self.clone / "cmd/internal/job/version.go").write_text('package job\n\nconst Release = "0.0.7"\n')
+        (self.clone / "internal/host/release/version.go").write_text('package release\n\nconst Number = "0.0.7"\n')
         self.git("commit", "--quiet", "--all", "--message", "Change the version")
         self.assert_refused(["out"], "version.go has another")
 

@@ -1,16 +1,17 @@
-package job
+// Package release says which build of focus is running.
+package release
 
 import "runtime/debug"
 
-// Release is the version of the program and of the Python package.
-const Release = "0.9.0"
+// Number is the version of the program and of the Python package.
+const Number = "0.9.0"
 
 // Version returns the release, with its commit if the build knows it.
 func Version() string {
 	if commit := Commit(); commit != "" {
-		return Release + "+" + commit
+		return Number + "+" + commit
 	}
-	return Release
+	return Number
 }
 
 // Commit returns the start of the git commit from which this program was built. It is empty if the commit is not known,
