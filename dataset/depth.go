@@ -1,6 +1,10 @@
 package dataset
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+	"encoding/json/jsontext"
+)
 
 // maxDepth is how deep a user's JSON may be nested inside a row. Python's json module gives up
 // near 1,000 levels, and then a trainer could not read the row at all.
@@ -16,20 +20,16 @@ func shallow(raw json.RawMessage) json.RawMessage {
 	return out
 }
 
+// tooDeep reports whether JSON is nested deeper than maxDepth. It reads only up to the first mistake.
 func tooDeep(raw json.RawMessage) bool {
-	depth, quoted := 0, false
-	for i := 0; i < len(raw) && depth <= maxDepth; i++ {
-		switch c := raw[i]; {
-		case c == '\\':
-			i++ // an escaped quote does not end a string
-		case c == '"':
-			quoted = !quoted
-		case quoted: // brackets in a string are only text
-		case c == '[' || c == '{':
-			depth++
-		case c == ']' || c == '}':
-			depth--
+	if bytes.Count(raw, []byte("["))+bytes.Count(raw, []byte("{")) <= maxDepth {
+		return false
+	}
+	d := jsontext.NewDecoder(bytes.NewBuffer(raw), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for d.StackDepth() <= maxDepth {
+		if _, err := d.ReadToken(); err != nil {
+			return false
 		}
 	}
-	return depth > maxDepth
+	return true
 }

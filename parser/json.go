@@ -9,6 +9,11 @@ const jsonDepth = 100
 
 // scanner reads one strict JSON value (RFC 8259) from the beginning of a longer text. It
 // does not decode the value, but returns its text.
+//
+// encoding/json/jsontext accepts the same values, but cannot take its place. The model reads
+// the reason of a fault, and a row stores its position and whether the text was cut off.
+// jsontext does not export the reasons, and gives other positions. The readers of Python
+// literals and of Gemma's arguments also share this cursor.
 type scanner struct {
 	src   string
 	pos   int

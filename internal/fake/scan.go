@@ -12,6 +12,10 @@ import (
 
 // scanner reads a JSON text in one pass. It allocates only for strings. In
 // fields that it skips, it checks only that brackets match.
+//
+// A benchmark's server shares the processor with the engine that it measures.
+// encoding/json/jsontext needs longer only to check the ids of a long prompt
+// than this server needs for the whole request.
 type scanner struct {
 	b []byte
 	i int

@@ -1,120 +1,51 @@
 package tokenizer
 
 import (
+	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 )
 
-// jsonReader reads the vocabulary and the merges. encoding/json has already checked that
-// the text is valid.
-type jsonReader struct {
-	text string
-	at   int
-}
+// jsonReader reads the vocabulary or the merges, in the order of the file.
+type jsonReader struct{ *jsontext.Decoder }
 
-// next skips white space and separators and returns the next byte.
-func (r *jsonReader) next() byte {
-	for r.at < len(r.text) {
-		switch c := r.text[r.at]; c {
-		case ' ', '\t', '\n', '\r', ',', ':':
-			r.at++
-		default:
-			return c
-		}
+// openList begins to read a list or an object.
+func openList(raw []byte, kind jsontext.Kind, what string) (jsonReader, error) {
+	// The caller decides what a token means that occurs twice.
+	r := jsonReader{jsontext.NewDecoder(bytes.NewBuffer(raw), jsontext.AllowDuplicateNames(true))}
+	if t, err := r.ReadToken(); err != nil || t.Kind() != kind {
+		return r, fmt.Errorf("not %s", what)
 	}
-	return 0
+	return r, nil
 }
 
-// enter begins to read a list or object.
-func (r *jsonReader) enter(open byte, what string) error {
-	if r.next() != open {
-		return fmt.Errorf("not %s", what)
+// atEnd reports whether the list or object ends here.
+func (r jsonReader) atEnd() bool {
+	kind := r.PeekKind()
+	return kind == ']' || kind == '}'
+}
+
+func (r jsonReader) string() (string, error) {
+	t, err := r.ReadToken()
+	if err != nil {
+		return "", err
 	}
-	r.at++
-	return nil
-}
-
-// end reports whether the list or object ends here, and skips its end.
-func (r *jsonReader) end() bool {
-	if c := r.next(); c != ']' && c != '}' {
-		return false
-	}
-	r.at++
-	return true
-}
-
-func (r *jsonReader) string() (string, error) {
-	if r.next() != '"' {
+	if t.Kind() != '"' {
 		return "", errors.New("not a string")
 	}
-	start := r.at + 1
-	escaped := false
-	for r.at = start; r.text[r.at] != '"'; r.at++ {
-		if r.text[r.at] == '\\' {
-			escaped = true
-			r.at++
-		}
-	}
-	s := r.text[start:r.at]
-	r.at++
-	if !utf8.ValidString(s) {
-		return "", fmt.Errorf("string %q is not UTF-8", s)
-	}
-	if escaped {
-		return unescape(s)
-	}
-	return s, nil
+	return t.String(), nil
 }
 
-func (r *jsonReader) id() (int32, error) {
-	r.next()
-	start := r.at
-	for r.at < len(r.text) && strings.IndexByte("+-.0123456789eE", r.text[r.at]) >= 0 {
-		r.at++
+func (r jsonReader) id() (int32, error) {
+	text, err := r.ReadValue()
+	if err != nil {
+		return 0, err
 	}
-	n, err := strconv.ParseUint(r.text[start:r.at], 10, 31)
+	n, err := strconv.ParseUint(string(text), 10, 31)
 	if err != nil {
 		return 0, errors.New("id is not a number from 0 to 2147483647")
 	}
 	return int32(n), nil
-}
-
-func unescape(s string) (string, error) {
-	b := make([]byte, 0, len(s))
-	for i := 0; i < len(s); i++ {
-		if s[i] != '\\' {
-			b = append(b, s[i])
-			continue
-		}
-		i++
-		if k := strings.IndexByte(`"\/bfnrt`, s[i]); k >= 0 {
-			b = append(b, "\"\\/\b\f\n\r\t"[k])
-			continue
-		}
-		r := hexRune(s[i+1:])
-		i += 4
-		if utf16.IsSurrogate(r) {
-			if !strings.HasPrefix(s[i+1:], `\u`) {
-				return "", fmt.Errorf("string %q has half a surrogate pair", s)
-			}
-			if r = utf16.DecodeRune(r, hexRune(s[i+3:])); r == utf8.RuneError {
-				return "", fmt.Errorf("string %q has half a surrogate pair", s)
-			}
-			i += 6
-		}
-		b = utf8.AppendRune(b, r)
-	}
-	return string(b), nil
-}
-
-func hexRune(s string) rune {
-	n, err := strconv.ParseUint(s[:4], 16, 16)
-	if err != nil {
-		return utf8.RuneError // encoding/json has checked the digits
-	}
-	return rune(n)
 }

@@ -1,6 +1,7 @@
 package tokenizer
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,12 +12,12 @@ func parseVocab(raw json.RawMessage) ([]entry, error) {
 	if isNull(raw) {
 		return nil, errors.New("missing")
 	}
-	r := jsonReader{text: string(raw)}
-	if err := r.enter('{', "an object of tokens and ids"); err != nil {
+	r, err := openList(raw, '{', "an object of tokens and ids")
+	if err != nil {
 		return nil, err
 	}
-	entries := make([]entry, 0, strings.Count(r.text, ":"))
-	for !r.end() {
+	entries := make([]entry, 0, bytes.Count(raw, []byte(":")))
+	for !r.atEnd() {
 		token, err := r.string()
 		if err != nil {
 			return nil, err
@@ -36,13 +37,13 @@ func parseMerges(raw json.RawMessage, entries []entry) ([]merge, error) {
 	for _, e := range entries {
 		ids[e.spelling] = e.id
 	}
-	r := jsonReader{text: string(raw)}
-	if err := r.enter('[', "a list"); err != nil {
+	r, err := openList(raw, '[', "a list")
+	if err != nil {
 		return nil, err
 	}
 	merges := make([]merge, 0, len(entries))
 	var joined []byte
-	for !r.end() {
+	for !r.atEnd() {
 		left, right, err := r.pair()
 		if err != nil {
 			return nil, fmt.Errorf("number %d: %w", len(merges), err)
@@ -66,8 +67,8 @@ func parseMerges(raw json.RawMessage, entries []entry) ([]merge, error) {
 
 // pair reads the next merge. Like Hugging Face, it skips a line that starts with
 // "#version": it returns such a line with an empty right side.
-func (r *jsonReader) pair() (left, right string, err error) {
-	if r.next() != '[' {
+func (r jsonReader) pair() (left, right string, err error) {
+	if r.PeekKind() != '[' {
 		line, err := r.string()
 		if err != nil {
 			return "", "", err
@@ -81,15 +82,18 @@ func (r *jsonReader) pair() (left, right string, err error) {
 		}
 		return left, right, nil
 	}
-	r.at++
+	if _, err := r.ReadToken(); err != nil {
+		return "", "", err
+	}
 	if left, err = r.string(); err != nil {
 		return "", "", err
 	}
 	if right, err = r.string(); err != nil {
 		return "", "", err
 	}
-	if !r.end() {
+	if !r.atEnd() {
 		return "", "", errors.New("not two tokens")
 	}
-	return left, right, nil
+	_, err = r.ReadToken()
+	return left, right, err
 }

@@ -22,6 +22,7 @@ func ReadFile(fsys fs.FS, name string) ([]byte, error) {
 var overflows = map[string]string{"Infinity": "1e999   ", "-Infinity": "-1e999   ", "NaN": "1e999"}
 
 // standard replaces the words outside of strings. Text that Python would refuse stays invalid.
+// It finds the tokens itself, because encoding/json/jsontext stops at these words.
 func standard(text []byte) []byte {
 	var out []byte
 	copied := 0

@@ -1,5 +1,6 @@
 // Package jsontext works on JSON as text, without building values. This keeps the order of keys
 // and the form of numbers, and it is fast enough to look at every row before a job starts.
+// Unlike encoding/json/jsontext, it accepts the NaN and Infinity that Python writes.
 package jsontext
 
 import (

@@ -29,6 +29,7 @@ func Decode(data string, src Source) (Value, error) {
 	return v, nil
 }
 
+// decoder is not encoding/json/jsontext, because that refuses NaN and the infinities.
 type decoder struct {
 	s   string
 	i   int
