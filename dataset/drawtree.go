@@ -197,11 +197,11 @@ func (p *pen) describe(l *line, e edge, parent *NodeView) {
 			l.put(dim, ", sampling %s", e[0].Proposal)
 		}
 		if e[0].Note != "" {
-			l.put(dim, ": %s", cutText(oneLine(strings.Join(strings.Fields(e[0].Note), " ")), 80))
+			l.put(dim, ": %.80s", oneLine(strings.Join(strings.Fields(e[0].Note), " ")))
 		}
 	}
 	if end.Rollout != "" {
-		l.put(dim, "  rollout %s", cutText(string(end.Rollout), 8))
+		l.put(dim, "  rollout %.8s", string(end.Rollout))
 	}
 }
 
@@ -240,13 +240,6 @@ func counted(n int, what string) string {
 
 // short formats a number with three digits. Adding 0 turns −0 into 0.
 func short(x float64) string { return strconv.FormatFloat(x+0, 'g', 3, 64) }
-
-func cutText(s string, n int) string {
-	if r := []rune(s); len(r) > n {
-		return string(r[:n])
-	}
-	return s
-}
 
 // ANSI colours.
 const (

@@ -3,10 +3,10 @@ package dataset
 import (
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/text/shorten"
 	"focus/rollout"
 )
 
@@ -104,16 +104,7 @@ func textOfCall(call gjson.Result) string {
 
 // excerpt returns a text on one line, without its middle if it is long.
 func excerpt(text string) string {
-	if len(text) > 2*excerptBytes {
-		head, tail := excerptBytes, len(text)-excerptBytes
-		for head > 0 && !utf8.RuneStart(text[head]) {
-			head--
-		}
-		for tail < len(text) && !utf8.RuneStart(text[tail]) {
-			tail++
-		}
-		text = text[:head] + " … " + text[tail:]
-	}
+	text = shorten.Text(text, excerptBytes, excerptBytes)
 	// Clone the result, or a single word would still share the memory of the whole row and keep it alive.
 	return strings.Clone(strings.Join(strings.Fields(text), " "))
 }

@@ -147,7 +147,7 @@ func WriteTasks(w io.Writer, tasks []TaskLine, limit int) error {
 		if t.Mean != nil {
 			mean = fmt.Sprintf("%.3f", *t.Mean)
 		}
-		fmt.Fprintf(&b, "%-*s %9d %8s %7.2f %8d%s\n", width, cutText(taskName(t.Source, t.Task), 40), t.Rollouts, mean, t.MeanTurns, t.SampledTokens, passes([]TaskLine{t}, most))
+		fmt.Fprintf(&b, "%-*.40s %9d %8s %7.2f %8d%s\n", width, taskName(t.Source, t.Task), t.Rollouts, mean, t.MeanTurns, t.SampledTokens, passes([]TaskLine{t}, most))
 	}
 	if len(shown) < len(tasks) {
 		fmt.Fprintf(&b, "… %d more tasks; --limit 0 shows all\n", len(tasks)-len(shown))

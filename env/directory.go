@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"focus/internal/text/shorten"
 	"focus/rollout"
 )
 
@@ -114,7 +115,7 @@ func (d *Directory) Read(name string) ([]byte, error) {
 		return nil, refusalOf(name, err)
 	}
 	if !st.Mode().IsRegular() || st.Size() > int64(d.cfg.MaxBytes) {
-		return nil, &Refusal{causeBadName, fmt.Sprintf("%q is not a file that can be read", cutUTF8(name, 64))}
+		return nil, &Refusal{causeBadName, fmt.Sprintf("%q is not a file that can be read", shorten.Prefix(name, 64))}
 	}
 	b, err := d.root.ReadFile(filepath.FromSlash(name))
 	return b, refusalOf(name, err)
@@ -132,7 +133,7 @@ func (d *Directory) Write(name string, content []byte) error {
 	}
 	local := filepath.FromSlash(name)
 	if st, err := d.root.Stat(local); err == nil && !st.Mode().IsRegular() {
-		return &Refusal{causeBadName, fmt.Sprintf("%q is not a file", cutUTF8(name, 64))}
+		return &Refusal{causeBadName, fmt.Sprintf("%q is not a file", shorten.Prefix(name, 64))}
 	}
 	if above := path.Dir(name); above != "." {
 		if err := d.root.MkdirAll(filepath.FromSlash(above), 0o755); err != nil {
@@ -211,7 +212,7 @@ func (d *Directory) checkName(name string) error {
 		return errClosed
 	}
 	if len(name) > maxName || !utf8.ValidString(name) || !fs.ValidPath(name) || name == "." || !filepath.IsLocal(filepath.FromSlash(name)) {
-		return &Refusal{causeBadName, fmt.Sprintf("%q is not a path in the workspace", cutUTF8(ValidUTF8(name), 64))}
+		return &Refusal{causeBadName, fmt.Sprintf("%q is not a path in the workspace", shorten.Prefix(ValidUTF8(name), 64))}
 	}
 	return nil
 }
@@ -228,7 +229,7 @@ func refusalOf(name string, err error) error {
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return &Refusal{causeNotFound, fmt.Sprintf("no file %q", cutUTF8(name, 64))}
+		return &Refusal{causeNotFound, fmt.Sprintf("no file %q", shorten.Prefix(name, 64))}
 	}
-	return &Refusal{causeBadName, fmt.Sprintf("%q cannot be used", cutUTF8(name, 64))}
+	return &Refusal{causeBadName, fmt.Sprintf("%q cannot be used", shorten.Prefix(name, 64))}
 }

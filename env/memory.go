@@ -9,6 +9,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"focus/internal/text/shorten"
 	"focus/rollout"
 )
 
@@ -67,7 +68,7 @@ func (m *Memory) Read(name string) ([]byte, error) {
 	}
 	v, ok := m.items[name]
 	if !ok {
-		return nil, &Refusal{causeNotFound, fmt.Sprintf("nothing under %q", cutUTF8(name, 64))}
+		return nil, &Refusal{causeNotFound, fmt.Sprintf("nothing under %q", shorten.Prefix(name, 64))}
 	}
 	return slices.Clone(v), nil
 }

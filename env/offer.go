@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/internal/text/shorten"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )
@@ -93,7 +94,7 @@ func (s *slot[S]) refuseUnknown(tools []Tool[S]) {
 	if len(tools) > 0 {
 		others = "only " + content.ToolNames(schemasOf(tools))
 	}
-	s.refuse(CauseUnknownTool, "no tool %q, %s", cutUTF8(ValidUTF8(s.call.Name), 64), others)
+	s.refuse(CauseUnknownTool, "no tool %q, %s", shorten.Prefix(ValidUTF8(s.call.Name), 64), others)
 }
 
 // refuseWithdrawn refuses the calls of tools that an earlier call of the same reply has taken away.

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"focus/env/internal/toolpicture"
+	"focus/internal/text/shorten"
 	"focus/internal/turn/content"
 	"focus/internal/turn/picture"
 	"focus/rollout"
@@ -73,7 +74,7 @@ func (s *slot[S]) withoutSlivers() rollout.Message {
 // text that is cut off move before the note about the cut.
 func (l Limits) CutMessage(m rollout.Message) rollout.Message {
 	m = content.MapText(m, ValidUTF8)
-	kept := len(cutUTF8(m.Content, orDefault(l.ResultBytes, defaultResultBytes)))
+	kept := len(shorten.Prefix(m.Content, orDefault(l.ResultBytes, defaultResultBytes)))
 	for i := range m.Pictures { // MapText has copied the slice, so it can be changed
 		m.Pictures[i].At = min(m.Pictures[i].At, kept)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/internal/fault/secret"
+	"focus/internal/text/shorten"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )
@@ -244,6 +245,6 @@ func (l Limits) Cut(text string) string {
 	if len(text) <= limit {
 		return text
 	}
-	kept := cutUTF8(text, limit)
+	kept := shorten.Prefix(text, limit)
 	return fmt.Sprintf("%s\n[cut: %d of %d bytes shown]", kept, len(kept), len(text))
 }

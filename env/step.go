@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"focus/internal/text/shorten"
 	"focus/rollout"
 )
 
@@ -172,5 +173,5 @@ func (e *ToolEnv[S]) observe(tr *rollout.Transition, text string) {
 }
 
 func visible(cause, detail string) *rollout.Failure {
-	return &rollout.Failure{Class: rollout.FailureVisible, Cause: cause, Detail: cutUTF8(ValidUTF8(detail), 500)}
+	return &rollout.Failure{Class: rollout.FailureVisible, Cause: cause, Detail: shorten.Prefix(ValidUTF8(detail), 500)}
 }

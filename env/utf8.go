@@ -58,15 +58,3 @@ func maximalSubpart(s string) int {
 	}
 	return n
 }
-
-// cutUTF8 returns the longest prefix of s that has at most n bytes and ends
-// between two runes. The string s must be valid.
-func cutUTF8(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n]
-}

@@ -17,6 +17,7 @@ import (
 	"focus/dataset/taskfile/internal/spool"
 	"focus/internal/task/codetask"
 	"focus/internal/task/taskfolder"
+	"focus/internal/text/shorten"
 	"focus/rollout"
 )
 
@@ -236,8 +237,5 @@ func whole(number string) bool {
 func clip(raw string) string {
 	const most = 40
 	s := strings.Join(strings.Fields(raw[:min(len(raw), 4*most)]), " ")
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "…"
+	return shorten.Text(s, most, 0)
 }

@@ -3,7 +3,8 @@ package program
 import (
 	"strings"
 	"sync"
-	"unicode/utf8"
+
+	"focus/internal/text/shorten"
 )
 
 // maxOutput is the most bytes of what a command has printed, or a function has returned. A longer output loses
@@ -47,9 +48,5 @@ func (t *tail) Text(hide func(string) string) string {
 // endOfOutput returns at most [maxOutput] bytes from the end of a text, as UTF-8.
 func endOfOutput(text string) string {
 	text = strings.ToValidUTF8(text, "\uFFFD")
-	from := max(0, len(text)-maxOutput)
-	for from < len(text) && !utf8.RuneStart(text[from]) {
-		from++
-	}
-	return strings.Clone(text[from:])
+	return strings.Clone(shorten.Suffix(text, maxOutput))
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"focus/internal/text/shorten"
 )
 
 // shortestPart is the size in bytes below which a part of a transcript is not cut, because the rest would say nothing.
@@ -47,14 +49,8 @@ func withoutMiddle(text string, size int) string {
 	if len(text) <= size {
 		return text
 	}
-	from := size / 2
-	to := len(text) - size/2
-	for from > 0 && !utf8.RuneStart(text[from]) {
-		from--
-	}
-	for to < len(text) && !utf8.RuneStart(text[to]) {
-		to++
-	}
+	from := len(shorten.Prefix(text, size/2))
+	to := len(text) - len(shorten.Suffix(text, size/2))
 	mark := fmt.Sprintf("\n[... %d characters are left out ...]\n", utf8.RuneCountInString(text[from:to]))
 	if len(mark) >= to-from {
 		return text

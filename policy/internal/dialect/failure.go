@@ -12,6 +12,7 @@ import (
 
 	"focus/internal/client/service"
 	"focus/internal/fault/blame"
+	"focus/internal/text/shorten"
 	"focus/policy"
 )
 
@@ -72,11 +73,7 @@ func parseServerError(body []byte) serverError {
 // oneLine returns the start of a server's text as one line.
 func oneLine(s string) string {
 	s = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, "?"), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
-	const most = 300
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "…"
-	}
-	return s
+	return shorten.Text(s, 300, 0)
 }
 
 // windowText matches the errors with which old and new servers say that a request exceeds the context length.

@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset"
+	"focus/internal/text/shorten"
 	"focus/rollout"
 )
 
@@ -121,10 +122,7 @@ func (e edgeTexts) label(node int32, turn int) string {
 const replyEnd = " ¶ "
 
 func shortened(text string) string {
-	text = strings.TrimSuffix(text, replyEnd)
-	if len(text) > startBytes {
-		text = text[:runeStart(text, startBytes)] + "…"
-	}
+	text = shorten.Text(strings.TrimSuffix(text, replyEnd), startBytes, 0)
 	return strings.Join(strings.Fields(visible(text)), " ")
 }
 

@@ -11,6 +11,7 @@ import (
 	"focus/internal/fault/backoff"
 	"focus/internal/fault/blame"
 	"focus/internal/text/lazyregexp"
+	"focus/internal/text/shorten"
 )
 
 // cause is what the text of a failure suggests. It decides how long focus tries, and never a reward.
@@ -48,7 +49,7 @@ var (
 
 // newFailure reads an error of the bridge. kind is the kind that the bridge's class Failure gives it, or empty.
 func newFailure(kind, text string) *failure {
-	f := &failure{text: shorten(text)}
+	f := &failure{text: brief(text)}
 	switch {
 	case kind == "unsupported":
 		f.cause = unsupported
@@ -64,14 +65,11 @@ func newFailure(kind, text string) *failure {
 	return f
 }
 
-// shorten keeps the ends of a text, which has the kind of an error at its start and often the reason at its end.
-func shorten(text string) string {
+// brief keeps the ends of a text, which has the kind of an error at its start and often the reason at its end.
+func brief(text string) string {
 	const head, tail = 120, 500
 	text = strings.Join(strings.Fields(text), " ")
-	if len(text) > head+tail {
-		text = text[:head] + " … " + text[len(text)-tail:]
-	}
-	return strings.ToValidUTF8(text, "")
+	return strings.ToValidUTF8(shorten.Text(text, head, tail), "")
 }
 
 // ProviderError is a fault of the provider or the bridge, which hits all sandboxes. Package blame has its verdict.

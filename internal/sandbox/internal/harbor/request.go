@@ -154,7 +154,7 @@ func cutAnswer(output, id string) (head, text string, complete bool) {
 
 // noAnswer returns the failure of an exec. A program of the model can have printed the output, so no word of it counts.
 func (s *Sandbox) noAnswer(output string) error {
-	return &failure{unclear, "exec gave no answer: " + shorten(s.provider.bridge.secrets.Scrub(output))}
+	return &failure{unclear, "exec gave no answer: " + brief(s.provider.bridge.secrets.Scrub(output))}
 }
 
 // result returns the data of an answer, or its error.
@@ -178,7 +178,7 @@ func (s *Sandbox) result(ctx context.Context, id string, a answer) (_ []byte, er
 	if a.status == "ok" {
 		return a.data, nil
 	}
-	text := shorten(strings.ReplaceAll(string(a.data), "/.focus/bin/", ""))
+	text := brief(strings.ReplaceAll(string(a.data), "/.focus/bin/", ""))
 	switch {
 	case a.status == initproc.ErrNotExist.Kind || a.status == initproc.ErrTooLarge.Kind:
 		return nil, &wire.Error{Kind: a.status, Text: text}

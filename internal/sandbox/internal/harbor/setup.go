@@ -82,7 +82,7 @@ func (s *Sandbox) setUp(ctx context.Context) error {
 		return &failure{unsupported, "focus needs root in the sandbox"}
 	}
 	if installed != "ok" {
-		return &failure{unclear, shorten(installed)}
+		return &failure{unclear, brief(installed)}
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/gjson"
+
+	"focus/internal/text/shorten"
 )
 
 // readHeader reads what a program says in the HTTP header: which agent asks, and whether the request is a retry or a
@@ -38,11 +40,7 @@ const maxAgentName = 256
 // Name returns the name of the agent that asks: its header X-Focus-Agent, or else its model name. Rewards score
 // agents by it. The id of a subagent is no such name, because Claude Code makes new ones in each rollout.
 func (r *Request) Name() string {
-	name := cmp.Or(r.AgentHeader, r.Model, "policy")
-	if len(name) > maxAgentName {
-		return strings.ToValidUTF8(name[:maxAgentName], "")
-	}
-	return name
+	return shorten.Prefix(cmp.Or(r.AgentHeader, r.Model, "policy"), maxAgentName)
 }
 
 // SameAgent reports whether two requests have the same name, and are of the same subagent or of none.
