@@ -17,6 +17,7 @@ require (
 	github.com/golang/snappy v1.0.0
 	github.com/google/go-containerregistry v0.22.1
 	github.com/google/jsonschema-go v0.4.4
+	github.com/google/renameio/v2 v2.0.2
 	github.com/klauspost/compress v1.21.1
 	github.com/minio/minlz v1.3.3
 	github.com/moby/go-archive v0.3.3

@@ -330,7 +330,7 @@ func (vanishing) Remove(path string) error {
 func TestAResumeMindsNoUnfinishedPictureThatIsGone(t *testing.T) {
 	cfg := endless(t, t.TempDir())
 	write(t, cfg, withPictures(t, "a"))
-	require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, picture.Folder, picture.TempPrefix+"1"), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, picture.Folder, "tmp-1"), nil, 0o600))
 	cfg.FS = vanishing{}
 	w, err := Resume(cfg)
 	require.NoError(t, err)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/renameio/v2"
+
 	"focus/rollout"
 )
 
@@ -141,14 +143,7 @@ func (p *Part) keep() {
 	if os.MkdirAll(dir, 0o700) != nil {
 		return
 	}
-	f, err := os.CreateTemp(dir, "new-*")
-	if err != nil {
-		return
-	}
-	_, err = f.Write(b.Bytes())
-	if cerr := f.Close(); err != nil || cerr != nil || os.Rename(f.Name(), path) != nil {
-		_ = os.Remove(f.Name())
-	}
+	_ = renameio.WriteFile(path, b.Bytes(), 0o600, renameio.WithTempDir(dir))
 	dropUnused(dir)
 }
 

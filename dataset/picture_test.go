@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/renameio/v2"
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/turn/picture"
@@ -203,7 +204,7 @@ func TestResumeDeletesOnlyUnfinishedPictures(t *testing.T) {
 	cfg := config(t, t.TempDir())
 	write(t, cfg, withPictures(t, "a"))
 	folder := filepath.Join(cfg.Dir, picture.Folder)
-	unfinished, err := os.CreateTemp(folder, picture.TempPrefix)
+	unfinished, err := renameio.NewPendingFile(filepath.Join(folder, strings.Repeat("b", 64)), renameio.WithTempDir(folder))
 	require.NoError(t, err)
 	require.NoError(t, unfinished.Close())
 	onlyInLog := filepath.Join(folder, strings.Repeat("a", 64))

@@ -154,8 +154,9 @@ func (w *Writer) sweep() error {
 	return w.deleteShards(deleted)
 }
 
-// tempPicture matches the name of a picture that a killed process has not finished.
-var tempPicture = regexp.MustCompile(`^` + picture.TempPrefix + `[0-9]+$`)
+// tempPicture matches the name of a picture that a killed process has not finished: a dot, its hash and a number.
+// In runs up to release 0.8.0, the name is tmp- and a number.
+var tempPicture = regexp.MustCompile(`^(\.[0-9a-f]{64}|tmp-)[0-9]+$`)
 
 // sweepPictures deletes unfinished pictures or large values. Whole ones stay also without a row, because the log of replies can name them.
 func sweepPictures(cfg Config, folder string) error {

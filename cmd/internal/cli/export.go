@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
@@ -237,22 +238,21 @@ func (o exportOptions) write(chosen *export.Chosen, stdout io.Writer) (int, erro
 		return chosen.JSONL(stdout)
 	}
 	write := chosen.JSONL
-	temporary := fmt.Sprintf("%s.%d.tmp", o.out, os.Getpid())
 	if filepath.Ext(o.out) == ".parquet" {
 		write = chosen.Parquet
 	}
-	f, err := os.Create(temporary)
+	f, err := renameio.NewPendingFile(o.out, renameio.WithTempDir(filepath.Dir(o.out)), renameio.WithPermissions(0o666))
 	if err != nil {
 		return 0, fmt.Errorf("--out %s: %w", o.out, errors.Unwrap(err)) // the user does not know the other name
 	}
 	w := bufio.NewWriter(f)
 	n, err := write(w)
-	err = errors.Join(err, w.Flush(), f.Close())
+	err = errors.Join(err, w.Flush())
 	if err == nil {
-		err = os.Rename(temporary, o.out)
+		err = f.CloseAtomicallyReplace()
 	}
 	if err != nil {
-		return 0, errors.Join(err, os.Remove(temporary))
+		return 0, errors.Join(err, f.Cleanup())
 	}
 	return n, nil
 }

@@ -54,6 +54,7 @@ func (s fileStore) put(dir string, paths []string) (all []file, err error) {
 	return all, nil
 }
 
+// copy does not use renameio, because the name is known only at the end, and a copy of weights needs no sync.
 func (s fileStore) copy(path string, f *file) error {
 	info, err := os.Stat(path)
 	if err := errors.Join(err, os.MkdirAll(string(s), 0o700)); err != nil {

@@ -1,13 +1,14 @@
 package hub
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/google/renameio/v2"
 
 	"focus/internal/text/lazyregexp"
 )
@@ -87,28 +88,26 @@ func exists(path string) bool {
 
 // replace writes a small file. A reader finds the old text or the new one.
 func (r repo) replace(file, text string) error {
-	return r.rename(file, func(path string) error { return os.WriteFile(path, []byte(text), 0o666) })
+	return r.put(file, func(path string) error {
+		return renameio.WriteFile(path, []byte(text), 0o666, renameio.WithTempDir(filepath.Dir(path)))
+	})
 }
 
 // link gives a blob its name in a commit.
 func (r repo) link(commit, file, blob string) error {
 	pointer := filepath.Join("snapshots", commit, filepath.FromSlash(file))
 	up := strings.Repeat("../", strings.Count(filepath.ToSlash(pointer), "/"))
-	return r.rename(pointer, func(path string) error { return os.Symlink(up+"blobs/"+blob, path) })
+	return r.put(pointer, func(path string) error { return renameio.Symlink(up+"blobs/"+blob, path) })
 }
 
-// rename lets write make a file under a temporary name and then gives it its own name.
-func (r repo) rename(file string, write func(path string) error) error {
+// put makes the folder of a file, and calls write with the file's path.
+func (r repo) put(file string, write func(path string) error) error {
 	path := filepath.Join(string(r), file)
 	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 		return err
 	}
-	tmp := path + "." + rand.Text() + ".tmp"
-	if err := write(tmp); err != nil {
-		return errors.Join(err, os.RemoveAll(tmp))
-	}
-	if err := os.Rename(tmp, path); err != nil {
-		return errors.Join(fmt.Errorf("fill the cache: %w", err), os.Remove(tmp))
+	if err := write(path); err != nil {
+		return fmt.Errorf("fill the cache: %w", err)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/google/renameio/v2"
 	"golang.org/x/sync/singleflight"
 
 	"focus/rollout"
@@ -19,9 +20,6 @@ const Folder = "pictures"
 
 // ColumnFolder is the folder of a run that has the large values of its tasks, in the same way.
 const ColumnFolder = "columns"
-
-// TempPrefix begins the name of a file that is being written. A killed process can leave one.
-const TempPrefix = "tmp-"
 
 // ErrDamaged says that a file of a store is not the picture that it is named for.
 var ErrDamaged = errors.New("the file is damaged, because its name is not its SHA-256")
@@ -139,18 +137,10 @@ func (s *Store) write(p rollout.Picture) error {
 	if err := s.makeFolder(); err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(s.dir, TempPrefix)
+	// The umask does not apply, because a trainer may run as another user.
+	err = renameio.WriteFile(filepath.Join(s.dir, p.SHA256), data, 0o644, renameio.WithTempDir(s.dir), renameio.IgnoreUmask())
 	if err != nil {
 		return err
-	}
-	_, err = temp.Write(data)
-	// A trainer may run as another user.
-	err = errors.Join(err, temp.Chmod(0o644), temp.Sync(), temp.Close())
-	if err == nil {
-		err = os.Rename(temp.Name(), filepath.Join(s.dir, p.SHA256))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(temp.Name()))
 	}
 	s.usage.note(p.SHA256, len(data), nil)
 	s.written.Add(int64(len(data)))
