@@ -33,7 +33,7 @@
 //
 // # Details of formats
 //
-// CSV may be separated by comma, tab, semicolon or |, in UTF-8, UTF-16 or Windows-1252. A title
+// CSV may be separated by comma, tab, semicolon or |, in UTF-8, or in UTF-16 with a byte order mark. A title
 // above the header, empty rows, repeated headers and columns without a name are left out. A row
 // with another number of cells than the header is a bad row.
 //

@@ -12,9 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"focus/dataset/taskfile/internal/jsontext"
-
-	"focus/internal/testkit/slowtest"
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
@@ -22,8 +19,10 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+
+	"focus/dataset/taskfile/internal/jsontext"
+	"focus/internal/testkit/slowtest"
 )
 
 // The same rows give the same tasks in every format, with every spelling of the header, and in
@@ -106,7 +105,7 @@ func everyFormat(t *testing.T, header []string, cells [][]string) map[string]str
 		"JSON list":       "[\n" + objects("NaN", ",\n") + "\n]\n",
 		"CSV":             table(','),
 		"CSV with title":  "\xEF\xBB\xBFQuestion,,\nexported today\n\n" + table(',') + ",,\n\n",
-		"semicolons":      encoded(charmap.Windows1252, "sep=;\r\n"+table(';')),
+		"semicolons":      encoded(unicode.UTF8BOM, "sep=;\r\n"+table(';')),
 		"TSV":             encoded(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), table('\t')),
 	})
 	return files

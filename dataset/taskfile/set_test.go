@@ -82,7 +82,10 @@ func TestAmbiguousTables(t *testing.T) {
 		{"an open quote", "prompt,answer\na,\"1\nb,2\n", "line 2: cell 2 begins with a quote"},
 		{"a column twice", "prompt,answer,answer\na,1,2\n", `the column "answer" twice`},
 		{"two spellings", "prompt,Answer,ANSWER\na,1,2\n", "differ only in their spelling"},
-		{"two encodings", "prompt\né\n\xE9\n", "line 2 is UTF-8 and line 3 is not"},
+		{"two encodings", "prompt\né\n\xE9\n", "line 3 is not UTF-8"},
+		{"a header in Windows-1252", "r\xE9ponse;prompt\r\n1;a\r\n", "line 1 is not UTF-8"},
+		{"Windows-1252 far below the header", "prompt\n" + strings.Repeat("a long question\n", 20_000) + "\xE9\n", "line 20002 is not UTF-8"},
+		{"UTF-16 without a byte order mark", "p\x00r\x00o\x00m\x00p\x00t\x00\n\x00", "not UTF-8"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := Open(t.Context(), Config{Paths: []string{taskFile(t, c.content)}})

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"focus/internal/text/lazyregexp"
+	"focus/internal/text/textfile"
 )
 
 var (
@@ -19,6 +20,7 @@ var (
 
 // ExplainSyntax says why text is not YAML, and what to do.
 func ExplainSyntax(text []byte, err error) string {
+	text = textfile.Decode(text)
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	// Escapes that only JSON has, and tabs, are not the mistake in a text that is nearly JSON.
 	if why := jsonMistake(text); why != "" && (strings.Contains(message, "escape") || strings.Contains(string(text), "\n\t")) {
@@ -51,7 +53,6 @@ var beginsAsJSON = lazyregexp.New(`^\s*(\{\s*"|\[\s*["\[{])`)
 
 // jsonMistake says where a text that begins as JSON stops being JSON. It is empty for any other text.
 func jsonMistake(text []byte) string {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	mistake, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(any)))
 	if !ok || !beginsAsJSON.Match(text) {
 		return ""

@@ -10,8 +10,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"focus/internal/text/yamltext"
 	"github.com/BurntSushi/toml"
+
+	"focus/internal/text/textfile"
+	"focus/internal/text/yamltext"
 )
 
 // canary matches the comments at the top of an instruction that mark it for filters of training data. Harbor
@@ -145,13 +147,14 @@ func describeTerminalBench(files fs.FS) (metadata map[string]any, instruction st
 // Text reads a file that people edit, without the byte order mark and the carriage returns of Windows.
 func Text(files fs.FS, name string) (string, error) {
 	b, err := fs.ReadFile(files, name)
+	b = textfile.Decode(b)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	case err == nil && !utf8.Valid(b):
 		return "", fmt.Errorf("%s is not UTF-8", name)
 	}
-	return strings.ReplaceAll(strings.TrimPrefix(string(b), "\ufeff"), "\r\n", "\n"), err
+	return strings.ReplaceAll(string(b), "\r\n", "\n"), err
 }
 
 // Has reports whether a file or folder exists.

@@ -25,8 +25,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"focus/internal/text/textfile"
 )
 
 // ErrSeveral says that a text has more than one YAML document.
@@ -35,14 +35,13 @@ var ErrSeveral = errors.New("more than one YAML document")
 // Parse returns the first document of a text. It has no content if the text is empty. With [ErrSeveral], the first
 // document is returned too.
 func Parse(text []byte) (*yaml.Node, error) {
-	// Windows writes a byte order mark, and its PowerShell writes UTF-16.
-	plain, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text)
-	if err == nil && json.Valid(plain) && utf8.Valid(plain) {
+	plain := textfile.Decode(text)
+	if json.Valid(plain) && utf8.Valid(plain) {
 		return parseJSON(plain)
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	var document yaml.Node
-	err = decoder.Decode(&document)
+	err := decoder.Decode(&document)
 	if errors.Is(err, io.EOF) {
 		return &document, nil
 	}

@@ -3,16 +3,11 @@ package rowfile
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
-
-	"focus/internal/text/lazyregexp"
 )
 
 // cellReader splits CSV into cells. A quote in the middle of a cell is text, as in `a 5" nail`.
@@ -22,8 +17,6 @@ type cellReader struct {
 	separator, padding string
 	// plain says that quotes do not enclose cells, and are characters like any other.
 	plain bool
-	// utf8At and windowsAt are the numbers of the first lines that prove the encodings UTF-8 and Windows-1252, or 0.
-	utf8At, windowsAt int
 }
 
 // cellsOf returns a CSV reader for the first bytes of a file.
@@ -76,7 +69,7 @@ func (c *cellReader) quoted(rest string) (cell, after string, err error) {
 	return "", "", io.EOF
 }
 
-// line returns the next line as UTF-8.
+// line returns the next line, which must be UTF-8.
 func (c *cellReader) line() (string, error) {
 	line, err := c.lines.next()
 	switch {
@@ -85,19 +78,17 @@ func (c *cellReader) line() (string, error) {
 	case bytes.IndexByte(line, 0) >= 0:
 		return "", fmt.Errorf("line %d has NUL bytes: the file is damaged", c.lines.n)
 	case !utf8.Valid(line):
-		c.windowsAt = cmp.Or(c.windowsAt, c.lines.n)
-		line, err = charmap.Windows1252.NewDecoder().Bytes(line)
-		if otherEncoding.Match(line) {
-			return "", fmt.Errorf("line %d is neither UTF-8 nor Windows-1252: save the file as UTF-8", c.lines.n)
-		}
-	case c.utf8At == 0 && utf8.RuneCount(line) < len(line):
-		c.utf8At = c.lines.n
+		return "", fmt.Errorf("line %d is not UTF-8: save the file as UTF-8, which Excel calls \"CSV UTF-8\"", c.lines.n)
 	}
-	if c.utf8At > 0 && c.windowsAt > 0 {
-		return "", fmt.Errorf("line %d is UTF-8 and line %d is not: save the whole file as UTF-8", c.utf8At, c.windowsAt)
-	}
-	return string(line), err
+	return string(line), nil
 }
 
-// otherEncoding matches what Russian or Chinese text becomes when it is read as Windows-1252.
-var otherEncoding = lazyregexp.New(`\x{FFFD}|[\x{A1}-\x{FF}]{8}`)
+// checkLines returns the error of the first whole line of head that is no text.
+func checkLines(head []byte) error {
+	in := cellsOf(head[:bytes.LastIndexAny(head, "\r\n")+1], "")
+	for {
+		if _, err := in.line(); err != nil {
+			return unlessEOF(err)
+		}
+	}
+}

@@ -17,6 +17,10 @@ var jsonLine = lazyregexp.New(`(?m)^(\[\s*)?\{\s*"[^"]`)
 
 // table reads CSV or TSV.
 func (r Reader) table(text *bufio.Reader, head []byte) error {
+	// The search for the header passes over lines that it cannot read, so it would hide this cause.
+	if err := checkLines(head); err != nil {
+		return err
+	}
 	h := r.findHeader(head)
 	// Refuse JSONL with a comment in its first line, which would otherwise be cut into cells at its commas.
 	if at := jsonLine.FindIndex(head); at != nil && h.expected == 0 {
@@ -40,16 +44,11 @@ func (r Reader) table(text *bufio.Reader, head []byte) error {
 func (r Reader) tableRows(in *cellReader, h header) error {
 	var row Row
 	needsQuotes := false // some cell so far has a separator or a line break
-	notedEncoding := false
 	noteAmbiguous := r.ambiguityNoter(h)
 	for {
 		cells, line, err := in.next()
 		if err != nil {
 			return unlessEOF(err)
-		}
-		if in.windowsAt > 0 && !notedEncoding {
-			r.Note(fmt.Sprintf("line %d is not UTF-8, so the file is read as Windows-1252; if it is something else, save it as UTF-8", in.windowsAt))
-			notedEncoding = true
 		}
 		if width(cells) == 0 || h.isHeader(cells, line) {
 			continue

@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"io"
 
-	"golang.org/x/text/encoding/unicode"
-
 	"focus/internal/text/lazyregexp"
+	"focus/internal/text/textfile"
 )
 
 // maxRow is the longest row of any file, in bytes. It protects the memory.
@@ -26,14 +25,14 @@ var (
 
 // text reads the rows of a text file. It finds out whether the file is JSON, JSONL, CSV or TSV.
 func (r Reader) text(file io.Reader) error {
-	in, head, err := decoded(file)
+	in, head, err := peek(textfile.NewReader(file))
 	if err != nil {
 		return err
 	}
 	first := bytes.TrimSpace(head)
 	switch {
 	case bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0:
-		return errors.New("the file has NUL bytes, so it is damaged or no dataset: " + Accepted)
+		return errors.New("the file has NUL bytes, so it is not UTF-8, or damaged or no dataset: " + Accepted)
 	case indentedObject.Match(head), continuedObject(first):
 		return r.unwrapping(func(r Reader) error { return r.jsonObjects(in) })
 	case len(first) == 0 || first[0] == '{':
@@ -57,29 +56,6 @@ func continuedObject(text []byte) bool {
 	// The first row of JSONL can also end in a comma if it is cut off, but then its object never ends.
 	last := line[len(line)-1]
 	return listBegins.Match(line) || (last == '{' || last == ',') && valueLen(text) > 0
-}
-
-// decoded returns the first bytes of a text file, and a reader that still has them. It removes the byte order mark and
-// converts UTF-16 to UTF-8.
-func decoded(file io.Reader) (*bufio.Reader, []byte, error) {
-	in, head, err := peek(file)
-	order := unicode.LittleEndian
-	switch {
-	case err != nil:
-		return nil, nil, err
-	case begins(head, byteOrderMark):
-		_, err = in.Discard(len(byteOrderMark))
-		return in, head[len(byteOrderMark):], err
-	case begins(head, "\xFF\xFE"), begins(head, "\xFE\xFF"):
-		// This is the byte order mark of UTF-16, from which the decoder takes the byte order.
-	case len(head) > 3 && head[1] == 0 && head[3] == 0:
-		// Without a byte order mark, UTF-16 shows by the zero in every second byte of ASCII text.
-	case len(head) > 3 && head[0] == 0 && head[2] == 0:
-		order = unicode.BigEndian
-	default:
-		return in, head, nil
-	}
-	return peek(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in))
 }
 
 const byteOrderMark = "\xEF\xBB\xBF"
