@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -32,8 +33,9 @@ func (sv *servedModel) checkTop(r *replica, sp rollout.SamplingParams) error {
 
 // withTopLimitAdvice adds the flag to the error of a vLLM that refuses to list k top logprobs.
 func (s *probeResult) withTopLimitAdvice(err error, k int) error {
-	if k > 0 && s.Engine == "vLLM" && kindOf(err) == policy.KindRefused && strings.Contains(err.Error(), "logprobs") {
-		return fmt.Errorf("%w; start the server with --max-logprobs %d", err, k)
+	e, ok := errors.AsType[*policy.Error](err)
+	if ok && k > 0 && s.Engine == "vLLM" && e.Kind == policy.KindRefused && strings.Contains(e.Detail, "logprobs") {
+		e.Detail += fmt.Sprintf("; start the server with --max-logprobs %d", k)
 	}
 	return err
 }

@@ -75,7 +75,7 @@ func TestTopLogprobsAreThoseOfTheFullSoftmax(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, model.Close()) }()
 	vocab := model.Engine().Model().Vocab
-	const filtered = "sampling={temperature: 1.8, top_k: 6, top_p: 0.99, top_logprobs: 4}"
+	const filtered = "sampling={temperature: 1.8, top_k: 6, top_p: 0.8, top_logprobs: 4}"
 	for name, set := range map[string][]string{
 		"a temperature": {"--set", "sampling={temperature: 1.5, top_logprobs: 4}"},
 		"a mask":        {"--set", filtered, "--set", "arrays=[sampling_mask]"},
