@@ -78,7 +78,7 @@ func TestARunDescribesItsGoValues(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, `{"agent":{"generate_timeout":"1m0s","max_steps":2},"policy":{"kind":"go","name":"*scripted.Policy"},`+
 		`"reward":[{"kind":"go","name":"env","on_error":"zero"}],"sampling":{"temperature":0,"top_k":2},`+
-		`"search":{"kind":"go","name":"group","solved_above":0},"seed":9223372036854775807}`, string(plan.JSON))
+		`"search":{"kind":"go","name":"group","solved_above":0.5},"seed":9223372036854775807}`, string(plan.JSON))
 
 	_, err = Job{Keys: "{policy: go, env: calculator}"}.plan()
 	require.ErrorContains(t, err, "it stands for a value in a Go program")
