@@ -59,12 +59,14 @@ func (Func) Name() string { return "func" }
 // Traits says what the search is allowed to do. [Rounds.ReadOutcomes] and [Rounds.Hindsight] say what it
 // has done in one tree.
 func (f Func) Traits() Traits {
-	return Traits{Inner: true, OutcomeAdaptive: f.ReadsRewards || f.ReadsValues}
+	return Traits{Inner: true, OutcomeAdaptive: f.ReadsRewards || f.ReadsValues, Func: &f}
 }
 
 // Open returns the [*FuncRun] that will run the search for one tree. It does not call Run yet.
 func (f Func) Open(v *View) Selector {
-	return &FuncRun{Rounds: NewRounds(v), f: f, nodes: map[NodeID]*FuncNode{}}
+	v.run = &FuncRun{Rounds: NewRounds(v), f: f, nodes: map[NodeID]*FuncNode{}}
+	v.WaitFor(v.run)
+	return v.run
 }
 
 // checkIn returns an error for each setting of a strategy that does not work with a [Func].

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"focus/internal/config/embedded"
 )
 
 // Rewind plays independent rollouts. If they fail, it goes back to just before the mistake of a failed one, and
@@ -86,15 +84,11 @@ func (s Strategy) Rewinds() bool { return slices.ContainsFunc(s.Passes, Pass.rew
 // follows one of its mistakes.
 func (s Strategy) RewindsUntilSolved() bool {
 	return slices.ContainsFunc(s.Passes, func(p Pass) bool {
-		r, _ := embedded.Find[rewinder](p.Allocator)
-		return r.UntilSolved
+		return p.rewinds() && p.Allocator.Traits().rewind.UntilSolved
 	})
 }
 
-func (p Pass) rewinds() bool {
-	_, ok := embedded.Find[rewinder](p.Allocator)
-	return ok
-}
+func (p Pass) rewinds() bool { return p.Allocator != nil && p.Allocator.Traits().rewind != nil }
 
 // rewinder is the pass of a [Rewind] that branches just before the mistakes of failed rollouts.
 type rewinder struct {
@@ -102,8 +96,9 @@ type rewinder struct {
 	solvedAbove float64
 }
 
-func (rewinder) Name() string   { return rewindName }
-func (rewinder) Traits() Traits { return Traits{OutcomeAdaptive: true, Inner: true} }
+func (rewinder) Name() string { return rewindName }
+
+func (r rewinder) Traits() Traits { return Traits{OutcomeAdaptive: true, Inner: true, rewind: &r} }
 
 func (r rewinder) Open(v *View) Selector {
 	failed, solved := r.failed(slices.Collect(v.Tree().Leaves()))
@@ -114,7 +109,8 @@ func (r rewinder) Open(v *View) Selector {
 		// One rollout has solved the task, as in the rewards 0 0 1 0, so no rollout is rewound.
 		return &queue{}
 	case !r.UntilSolved:
-		return &awaitingMistakes{view: v, failed: failed, most: r.Rewinds, branches: r.Branches}
+		v.WaitFor(&awaitingMistakes{view: v, failed: failed, most: r.Rewinds, branches: r.Branches})
+		return v.waiter
 	case len(failed[0].State.Given) > 0:
 		// The group has started after a prefix of a solved conversation, so a success is known already,
 		// and nothing is rewound.
@@ -122,7 +118,8 @@ func (r rewinder) Open(v *View) Selector {
 	}
 	// The failed independent rollouts take the place of a previous round, so their mistakes decide the
 	// first round of branches.
-	return &rounds{view: v, rule: r, ends: failed}
+	v.rounds = &rounds{view: v, rule: r, ends: failed}
+	return v.rounds
 }
 
 // failed returns the rollouts that have not solved their task, and whether another one has. They are in the order in

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"focus/internal/config/embedded"
 	"focus/rollout"
 )
 
@@ -195,10 +194,7 @@ func (s *Search) open() {
 	s.view = &View{tree: s.tree, gate: p.Gate, seed: s.cfg.Seed, budget: s.strategy.Budget}
 	s.spent, s.held = budget{limit: p.Budget}, nil
 	s.selector = p.Allocator.Open(s.view)
-	s.waiter, _ = embedded.Find[Waiter](s.selector)
-	if own, ok := embedded.Find[spender](s.selector); ok {
-		own.UseBudget(s.affords, s.charge)
-	}
+	s.findWaiter()
 }
 
 // fill requests all expansions that are possible now. It runs right after every

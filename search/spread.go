@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"focus/internal/config/defaults"
-	"focus/internal/config/embedded"
 )
 
 // Spread lets the number of a task's rollouts depend on whether their returns differ. The zero value
@@ -74,7 +73,7 @@ func (s Strategy) withSolvedAbove(threshold float64) (Strategy, error) {
 	if i < 0 {
 		return s, nil
 	}
-	if r, _ := embedded.Find[rewinder](s.Passes[i].Allocator); r.solvedAbove == threshold {
+	if s.Passes[i].Allocator.Traits().rewind.solvedAbove == threshold {
 		return s, nil
 	}
 	r, isBare := s.Passes[i].Allocator.(rewinder)

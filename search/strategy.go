@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"focus/internal/config/embedded"
 	"focus/rollout"
 )
 
@@ -79,7 +78,7 @@ type Gate struct {
 	Width int `yaml:"width"`
 }
 
-// Traits say what an allocator needs and what it uses.
+// Traits say what an allocator needs and what it uses. A wrapper begins with the traits of the allocator inside.
 type Traits struct {
 	// OutcomeAdaptive says that it uses returns or estimates of a value model to
 	// choose. Values that are estimated from such a tree are biased, so rows
@@ -96,6 +95,11 @@ type Traits struct {
 	// Hindsight says that it chooses a fork, or drops a path, by what was sampled after that node. The advantages
 	// can then push a better move down, so a job warns. Branches that are [Pick.Apart] do not count.
 	Hindsight bool
+	// Func is the function that decides, if the allocator is a [Func] or wraps one. Else it is nil.
+	Func *Func
+
+	// rewind is nil unless the allocator branches before mistakes.
+	rewind *rewinder
 }
 
 // Allocator chooses where to expand. It is configuration: all trees share it,
@@ -126,6 +130,11 @@ type View struct {
 	seed string
 	// budget is that of the whole strategy.
 	budget Cost
+
+	// A selector names itself in one of these when it is opened, so that a wrapper around it cannot hide it.
+	waiter Waiter
+	run    *FuncRun
+	rounds *rounds
 }
 
 // Tree returns the tree so far. Do not change it.
@@ -217,12 +226,24 @@ func (s Strategy) Validate() error {
 		if err := p.Budget.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("pass %d: %w", i, err))
 		}
-		if f, ok := embedded.Find[interface{ checkIn(Strategy, Pass) error }](p.Allocator); ok {
-			errs = append(errs, f.checkIn(s, p))
+		if p.Allocator != nil {
+			errs = append(errs, s.checkAllocator(p))
 		}
 		if v, ok := p.Proposal.(interface{ Validate() error }); ok {
 			errs = append(errs, v.Validate())
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// checkAllocator returns an error if the allocator of a pass does not fit the strategy, or has lost its traits.
+func (s Strategy) checkAllocator(p Pass) error {
+	traits, name := p.Allocator.Traits(), p.Allocator.Name()
+	switch {
+	case traits.Func != nil:
+		return traits.Func.checkIn(s, p)
+	case name == Func{}.Name(), name == rewindName && traits.rewind == nil:
+		return fmt.Errorf("the allocator %T has the name %s, but not its traits: let its method Traits begin with those of the allocator that it wraps, or give it another name", p.Allocator, name)
+	}
+	return nil
 }

@@ -3,8 +3,6 @@ package search
 import (
 	"cmp"
 	"slices"
-
-	"focus/internal/config/embedded"
 )
 
 const (
@@ -37,8 +35,8 @@ func (r *rounds) Applied(_ Expansion, nodes []*Node) {
 // awaitRound makes a search wait for the mistakes of the round that has just ended. It reports false if
 // no other round follows.
 func (s *Search) awaitRound() bool {
-	r, ok := embedded.Find[*rounds](s.selector)
-	if !ok || s.held != nil || !s.affordsRound(r) {
+	r := s.view.rounds
+	if r == nil || s.held != nil || !s.affordsRound(r) {
 		return false
 	}
 	failed, solved := r.rule.failed(r.ends)

@@ -8,6 +8,27 @@ type Waiter interface {
 	Waits() bool
 }
 
+// WaitFor tells the search that the selector which is being opened waits. Call it in [Allocator].Open, so that the
+// search also knows that if a wrapper returns another selector around w.
+func (v *View) WaitFor(w Waiter) { v.waiter = w }
+
+// FuncRun returns the run that a [Func] has opened with this view, or nil.
+func (v *View) FuncRun() *FuncRun { return v.run }
+
+// findWaiter takes the waiter of the pass that has just been opened, and gives it the budget if it spends some.
+func (s *Search) findWaiter() {
+	s.waiter = s.view.waiter
+	if own, ok := s.selector.(Waiter); ok {
+		s.waiter = own
+	}
+	for _, w := range []Waiter{s.waiter, s.view.waiter} {
+		if own, ok := w.(spender); ok {
+			own.UseBudget(s.affords, s.charge)
+			return
+		}
+	}
+}
+
 // Waiting returns the selector for which the search waits, or nil. Nothing is in flight then, so the tree
 // does not change before [Search.Resume].
 func (s *Search) Waiting() Waiter {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"focus/internal/batch/engine"
-	"focus/internal/config/embedded"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/rollout"
@@ -23,17 +22,14 @@ type FuncSearch struct {
 	warnings *notice.Channel
 }
 
-// AdoptFunc returns s with a [*FuncSearch] as its only allocator, if an allocator of s is or embeds a [search.Func].
+// AdoptFunc returns s with a [*FuncSearch] as its only allocator, if an allocator of s is or wraps a [search.Func].
 // It returns any other strategy unchanged, and nil.
 func AdoptFunc(s search.Strategy, warnings *notice.Channel) (search.Strategy, *FuncSearch, error) {
 	for _, p := range s.Passes {
-		own, ok := embedded.Find[search.Func](p.Allocator)
-		if pointer, isPointer := embedded.Find[*search.Func](p.Allocator); isPointer {
-			own, ok = *pointer, true
-		}
-		if !ok {
+		if p.Allocator == nil || p.Allocator.Traits().Func == nil {
 			continue
 		}
+		own := *p.Allocator.Traits().Func
 		if err := s.Validate(); err != nil {
 			return s, nil, fmt.Errorf("search: %w", err)
 		}
@@ -54,8 +50,8 @@ func (s *FuncSearch) ReadsRewards() bool { return s.Own.ReadsRewards }
 // Open returns a [*FuncPlanner], unless a wrapper has chosen another search for this tree.
 func (s *FuncSearch) Open(v *search.View) search.Selector {
 	selector := s.Allocator.Open(v)
-	run, ok := embedded.Find[*search.FuncRun](selector)
-	if !ok {
+	run := v.FuncRun()
+	if run == nil {
 		return selector
 	}
 	return &FuncPlanner{FuncRun: run, selector: selector, of: s}

@@ -85,7 +85,11 @@ func (*Search) Name() string { return searchName }
 
 // Traits says what the user's search may do, such as reading rewards. Each tree records what the search has really done
 // in it.
-func (s *Search) Traits() search.Traits { return s.declared().Traits() }
+func (s *Search) Traits() search.Traits {
+	traits := s.declared().Traits()
+	traits.Func = nil // the function is in Python
+	return traits
+}
 
 // ReadsRewards reports whether the user's search gets the rewards of nodes. If not, they are never sent to Python.
 func (s *Search) ReadsRewards() bool { return s.reads.Reward }
@@ -104,5 +108,7 @@ func (s *Search) PreferWholeGroups() {
 
 // Open returns the [search.Waiter] that runs the search on one tree. It does not call Python yet.
 func (s *Search) Open(v *search.View) search.Selector {
-	return &planner{Search: s, Rounds: search.NewRounds(v), tree: v.Tree(), released: map[search.NodeID]bool{}}
+	p := &planner{Search: s, Rounds: search.NewRounds(v), tree: v.Tree(), released: map[search.NodeID]bool{}}
+	v.WaitFor(p)
+	return p
 }
