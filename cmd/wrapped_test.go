@@ -112,6 +112,7 @@ func (k partKind[I]) test(t *testing.T) {
 func TestAWrapperBehavesAsItsPart(t *testing.T) {
 	t.Run("manager", managers().test)
 	t.Run("trigger", triggers().test)
+	t.Run("estimator", estimators().test)
 	t.Run("policy", policies().test)
 	t.Run("environment", environments().test)
 	t.Run("strategy", strategies().test)
