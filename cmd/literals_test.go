@@ -229,7 +229,7 @@ func TestAnEmptyStructNamesItsConstructor(t *testing.T) {
 // A new policy, environment, manager, trigger, strategy, allocator or method of credit fails here until it has a case.
 func TestEveryPartHasALiteral(t *testing.T) {
 	known := map[string]bool{
-		"agent.Agent": true, "render.Chat": true, "search.Search": true, // these have such methods, but are no parts
+		"agent.Agent": true, "credit.Estimator": true, "render.Chat": true, "search.Search": true, // these have such methods, but are no parts
 	}
 	name := func(part any) string {
 		name, _, _ := strings.Cut(strings.TrimPrefix(fmt.Sprintf("%T", part), "*"), "[")
