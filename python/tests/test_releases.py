@@ -94,7 +94,7 @@ class RequireTest(unittest.TestCase):
 
 class ReleasesTest(unittest.TestCase):
     def test_each_plug_in_refuses_an_old_release(self):
-        old = {"trl": "1.20.3", "verl": "0.8.0", "skyrl": "0.4.0", "slime": "0.2.0", "miles": "0.0.9"}
+        old = {"trl": "1.20.3", "verl": "0.8.0", "skyrl": "0.4.0", "slime": "0.3.2", "miles": "0.1.3"}
         for name, version in (old | {"tinker": "0.38.0"}).items():
             with (
                 self.subTest(name),

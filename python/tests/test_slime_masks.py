@@ -1,7 +1,7 @@
 """Top-p under slime needs an SGLang that returns sampling masks."""
 
-import pathlib
-import tempfile
+import dataclasses
+import sys
 import types
 import unittest
 from unittest import mock
@@ -12,13 +12,11 @@ from focus_rollouts.plugins._slime.masks import mask_problems
 class SlimeMasksTest(unittest.TestCase):
     def refuses(self, field: str, top_p: float = 0.9, engines: list[str] | None = None) -> bool:
         """field: what a request of the installed SGLang has, or "" if there is no SGLang."""
-        folder = self.enterContext(tempfile.TemporaryDirectory())
+        module = None
         if field:
-            requests = pathlib.Path(folder, "sglang/srt/managers/io_struct.py")
-            requests.parent.mkdir(parents=True)
-            requests.write_text(f"class GenerateReqInput:\n    {field}: bool = False\n")
+            module = types.SimpleNamespace(GenerateReqInput=dataclasses.make_dataclass("GenerateReqInput", [field]))
         args = types.SimpleNamespace(rollout_top_p=top_p, rollout_external_engine_addrs=engines)
-        with mock.patch("sys.path", [folder]):
+        with mock.patch.dict(sys.modules, {"sglang.srt.managers.io_struct": module}):
             return any(mask_problems(args).values())
 
     def test_only_an_sglang_without_masks_is_refused(self) -> None:

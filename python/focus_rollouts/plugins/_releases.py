@@ -46,11 +46,11 @@ class Names(NamedTuple):
 TRL = (Library("trl", (1, 21), (1, 21), (1, 21)), Library("transformers", (5, 0), (5, 19), (5, 27)))
 VERL = (Library("verl", (0, 9), (0, 9), (0, 10)),)
 SKYRL = (Library("skyrl", (0, 5), (0, 5), (0, 5)),)
-SLIME = (Library("slime", (0, 3), (0, 3), (0, 3)),)
-MILES = (Library("miles", (0, 1), (0, 1), (0, 1)),)
+SLIME = (Library("slime", (0, 4), (0, 4), (0, 4)),)
+MILES = (Library("miles", (0, 2), (0, 2), (0, 2)),)
 TINKER = (Library("tinker", (0, 43), (0, 43), (0, 44)),)
 # These trainers are not on PyPI, where the package `slime` is another project.
-_CLONES = {"slime": "THUDM/slime@v0.3.1", "miles": "radixark/miles@31f1ca96"}
+_CLONES = {"slime": "THUDM/slime@v0.4.0", "miles": "radixark/miles@v0.2.1"}
 _MISSING = object()
 
 

@@ -1,38 +1,48 @@
 """miles' own parser and train.py with the plug-in. It needs a clone, so CI does not run this; see .ci/README.md."""
 
-import argparse
 import dataclasses
 import itertools
 import json
 import statistics
-import traceback
 from unittest import mock
 
 import miles_on_cpu
 import numpy
 import routed
 import sighted
+import slime_flags
 import torch
 from contract import ENTROPY, JOBS, KL, SIZE, Bigrams, Contract, every
-from focus_rollouts import trainers
-from focus_rollouts.plugins import miles as plugin
+from focus_rollouts import trainable, trainers
 from focus_rollouts.plugins._miles import settings
-from focus_rollouts.plugins._slime.rounds import started
+from focus_rollouts.plugins._slime.rounds import Rounds, close_all
 from focus_rollouts.plugins._slime.rules import HOOK
-from miles.backends.training_utils.loss_hub.opd import apply_opd_kl_to_advantages
+from miles.backends.training_utils.loss.hub.opd import apply_opd_kl_to_advantages
 from miles.ray.rollout.rollout_data_conversion import postprocess_rollout_data
 from miles.ray.rollout.train_data_conversion import (
     _post_process_rewards,
-    can_schedule_on_rollout_side,
+    can_precompute_dp_schedule,
     convert_samples_to_train_data,
 )
+from miles.rollout.base_types import RolloutFnConstructorInput
 from miles.rollout.data_source import RolloutDataSource
 from miles.utils.eval_config import EvalDatasetConfig
 from miles.utils.types import Sample
-from plugged import BROKEN, FOLDS, MODEL, TASKS, PluginTest, by_rollout, mean_reward
+from miles_on_cpu import for_rollouts, plugin
+from plugged import BROKEN, FOLDS, IN_PLACE, MODEL, TASKS, PluginTest, by_rollout, mean_reward
 from slime_servers import Engine, Router
 
 RANKS = 8
+
+
+def rollout_function(config):
+    args = for_rollouts(config)
+    return plugin.generate_rollout(RolloutFnConstructorInput(args, RolloutDataSource(args)))
+
+
+def start(config):
+    """Does what the first call does before it plays."""
+    return Rounds(rollout_function(config)._trainer, 0)
 
 
 class MilesTest(PluginTest):
@@ -53,6 +63,7 @@ class MilesTest(PluginTest):
             f"--n-samples-per-prompt={SIZE}",
             "--num-steps-per-rollout=1",
             "--num-rollout=1",
+            "--rollout-num-gpus=1",
             "--rollout-max-response-len=12",
             *line,
         )
@@ -63,8 +74,7 @@ class MilesTest(PluginTest):
         try:
             miles_on_cpu.train(script, args, workers, router.server_port, logs)
         finally:
-            while started:
-                started.popitem()[1].player.close()
+            close_all()
         return logs
 
     def train_synchronously(self, args, model=None, ranks=RANKS):
@@ -74,13 +84,14 @@ class MilesTest(PluginTest):
         workers = miles_on_cpu.Workers(self.dir, model or Bigrams(), lambda: engine.label(next(labels)), ranks)
         return workers, self.run_script("train.py", args, workers, self.enterContext(Router([engine.url])))
 
-    def converted(self, args, url):
+    def converted(self, config, url):
         """Returns what miles makes of one round, before it divides that among the ranks."""
         engine = self.enterContext(Engine(url))
-        args.sglang_router_ip = "127.0.0.1"
-        args.sglang_router_port = self.enterContext(Router([engine.url])).server_port
-        groups = plugin.generate_rollout(args, 0, RolloutDataSource(args)).samples
-        started.pop(id(args)).player.close()
+        config.sglang_router_ip = "127.0.0.1"
+        config.sglang_router_port = self.enterContext(Router([engine.url])).server_port
+        args, rounds = for_rollouts(config), start(config)
+        groups = rounds.train(0, RolloutDataSource(args)).samples
+        rounds.close()
         samples, metadata = postprocess_rollout_data(args, groups, None)
         for sample in samples:
             sample.validate()
@@ -136,7 +147,7 @@ class MilesPluginTest(MilesTest):
 
     def test_folds_are_refused_where_they_would_add_updates(self):
         args = self.arguments(FOLDS, "--train-backend=fsdp")
-        with self.assertRaisesRegex(ValueError, "with --train-backend fsdp, miles counts each training sequence"):
+        with self.assertRaisesRegex(ValueError, "with --train-backend fsdp, miles can count each training sequence"):
             self.train_synchronously(args)
         with (
             mock.patch.object(settings, "split_problems", return_value={}),
@@ -144,18 +155,22 @@ class MilesPluginTest(MilesTest):
         ):
             self.assertGreater(len(self.train_synchronously(args)[0].updates), 1)
 
-    def test_a_dynamic_global_batch_is_refused_because_miles_would_fail(self):
-        args = self.arguments(
-            [], "--use-dynamic-global-batch-size", "--use-dynamic-batch-size", "--max-tokens-per-gpu=99"
-        )
-        with self.assertRaisesRegex(ValueError, "--use-dynamic-global-batch-size is True"):
-            self.train_synchronously(args)
-        with mock.patch("focus_rollouts.plugins._miles.trainer.follow", return_value={}):
-            try:
-                self.train_synchronously(args)
-            except AssertionError:
-                told = traceback.format_exc()
-        self.assertIn("assert args.use_dynamic_global_batch_size ==", told)
+    def test_a_dynamic_global_batch_and_a_late_split_make_the_same_update_with_folds(self):
+        lines = [], ["--use-dynamic-global-batch-size"], ["--delay-split-train-data-by-dp"]
+        dynamic = ["--use-dynamic-batch-size", "--max-tokens-per-gpu=99"]
+        [plain], *others = (self.train_synchronously(self.arguments(FOLDS, *dynamic, *one))[0].updates for one in lines)
+        for [other] in others:
+            self.assertLess(float((plain.gradient - other.gradient).norm() / plain.gradient.norm()), 1e-4)
+
+    def test_a_critic_gets_the_return_of_each_sequence(self):
+        args = self.arguments(FOLDS, "--advantage-estimator=ppo", "--lambd=0.9")
+        out = self.converted(args, self.serve())
+        got = {
+            tuple(ids): reward
+            for ids, mask, reward in zip(out["tokens"], out["loss_masks"], out["rewards"])
+            if any(mask)
+        }
+        self.assertEqual(got, {tuple(row["token_ids"]): row["return"] for row in filter(trainable, self.rows())})
 
     def test_the_advantages_are_those_of_miles(self):
         for number, line in enumerate([[], ["--disable-grpo-std-normalization"]], start=1):
@@ -165,28 +180,44 @@ class MilesPluginTest(MilesTest):
             self.assertGreater(max(statistics.pstdev(one[0] for one in group) for group in groups), 0)
             for group in groups:
                 rewards, _, got = zip(*group)
-                theirs = _post_process_rewards(args, [Sample(reward=one) for one in rewards], None)[1]
+                theirs = _post_process_rewards(for_rollouts(args), [Sample(reward=one) for one in rewards], None)[1]
                 numpy.testing.assert_allclose(got, theirs, atol=1e-4)
 
     def test_every_flag_of_miles_is_in_a_list(self):
-        with mock.patch("sys.argv", ["train.py", "--rollout-batch-size=1"]):
-            parser = miles_on_cpu.arguments.get_miles_extra_args_provider()(argparse.ArgumentParser())
-            args = parser.parse_args(namespace=argparse.Namespace(hidden_dropout=0.0))
-        flags = settings.TABLE.flags_of(args)
-        others = ("hidden_dropout", "sglang_", "dashboard_", "use_miles_dashboard", "trainer_heartbeat_checker_")
-        self.assertEqual([name for name in vars(args).keys() - flags if not name.startswith(others)], [])
-        self.assertEqual(settings.KNOWN.unknown(list(flags)), [])
+        defaults = rollout_function(self.arguments([]))._trainer.defaults
+        self.assertIn("partial_rollout", defaults)
+        self.assertEqual(settings.KNOWN.unknown(list(defaults)), [])
         self.assertEqual(settings.KNOWN_OF_EVALUATION.unknown(list(vars(EvalDatasetConfig("a", "b")))), [])
 
     def test_a_new_flag_passes_only_with_the_default_of_miles(self):
         older = dataclasses.replace(settings.KNOWN, harmless=settings.KNOWN.harmless.replace(" rollout_seed ", " "))
         self.enterContext(mock.patch.object(settings, "TABLE", dataclasses.replace(settings.TABLE, known=older)))
-        self.enterContext(mock.patch.dict(started))
 
-        def start(line):
-            plugin.rounds_of(self.arguments([], *line), plugin._InstalledMiles)
+        def with_line(line):
+            start(self.arguments([], *line))
 
-        self.assert_only_its_default_passes(start, [], [["--rollout-seed=1"]], "miles.*", "--rollout-seed")
+        self.assert_only_its_default_passes(with_line, [], [["--rollout-seed=1"]], "miles.*", "--rollout-seed")
+
+    def test_flags_that_would_have_no_effect(self):
+        for flag in ("--partial-rollout", "--rm-type=math", "--apply-chat-template", "--length-penalty-coeff=0.5"):
+            with self.subTest(flag), self.assertRaisesRegex(ValueError, f"{flag.split('=')[0]} is "):
+                start(self.arguments([], flag))
+
+    def test_the_stand_ins_of_ci_have_only_what_miles_has(self):
+        args = for_rollouts(miles_on_cpu.parsed(*slime_flags.LINE.split(), "--rollout-num-gpus=1"))
+        self.assertEqual({name: getattr(args, name) for name in slime_flags.MILES}, slime_flags.MILES)
+        self.assertEqual(len(args.run_uuid), len(slime_flags.MILES_OBJECTS["run_uuid"]))
+        trainers = [{"model_id": one.model_id, "overrides": one.overrides} for one in args.raw_megatron.trainers]
+        self.assertEqual(trainers, list(map(vars, slime_flags.MILES_OBJECTS["raw_megatron"].trainers)))
+        self.assertLessEqual(vars(slime_flags.Place(0, "", {})).keys(), vars(Sample()).keys())
+
+    def test_what_another_release_lacks_is_named(self):
+        config = self.arguments([])
+        with (
+            mock.patch("miles.rollout.data_source.DataSource", object),
+            self.assertRaisesRegex(ImportError, r"lacks \S+DataSource.get_samples"),
+        ):
+            start(config)
 
 
 class ArraysTest(MilesTest):
@@ -200,12 +231,22 @@ class ArraysTest(MilesTest):
             if any(mask):
                 routed.assert_experts(ids, experts)
 
+    def test_it_replays_sampling_masks(self):
+        args = self.arguments(IN_PLACE, "--rollout-top-p=0.9", "--rollout-top-k=3", tasks=[*TASKS[:3], BROKEN])
+        out = self.converted(args, self.enterContext(routed.server(*routed.SGLANG, "--reply=chain:3")))
+        self.assertLessEqual({(False, False), (True, False)}, {(any(mask), all(mask)) for mask in out["loss_masks"]})
+        columns = "tokens", "loss_masks", "rollout_sampling_mask_ids", "rollout_sampling_mask_offsets"
+        for ids, mask, kept, offsets in zip(*map(out.get, columns), strict=True):
+            for i, at in enumerate(range(len(ids) - len(mask), len(ids))):
+                want = routed.kept(ids[at], at) if mask[i] else [ids[at]]
+                self.assertEqual(sorted(kept[offsets[i] : offsets[i + 1]].tolist()), want)
+
     def test_it_distils_from_the_teacher_of_the_job(self):
         args = self.arguments([*FOLDS, "teacher=tinylm"], "--use-opd", "--opd-type=sglang")
         out = self.converted(args, self.serve())
         teacher, student = (list(map(torch.tensor, out[f"{name}_log_probs"])) for name in ("teacher", "rollout"))
         advantages = [torch.zeros_like(one) for one in student]
-        apply_opd_kl_to_advantages(args, {"teacher_log_probs": teacher}, advantages, student)
+        apply_opd_kl_to_advantages(for_rollouts(args), {"teacher_log_probs": teacher}, advantages, student)
         self.assertLess(torch.cat(teacher).min(), -1)
         self.assertLess(torch.cat(advantages).abs().max(), 1e-3)  # the teacher is the same model
 
@@ -226,7 +267,7 @@ class PicturesTest(sighted.SightedTest, MilesTest):
             out = self.converted(args, self.url)
         rows = list(zip(out["tokens"], out["rollout_log_probs"], out["multimodal_train_inputs"], strict=True))
         self.assert_pixels(row for row, mask in zip(rows, out["loss_masks"]) if any(mask))
-        layout = dict.fromkeys(["dp_size", "cp_size", "vpp_size", "microbatch_group_size_per_vp_stage"], 1)
-        self.assertFalse(can_schedule_on_rollout_side(args, out, layout))
+        layout = mock.Mock(supports_precomputed_schedule=True)
+        self.assertFalse(can_precompute_dp_schedule(args, out, layout))
         del out["multimodal_train_inputs"]
-        self.assertTrue(can_schedule_on_rollout_side(args, out, layout))
+        self.assertTrue(can_precompute_dp_schedule(args, out, layout))

@@ -4,11 +4,12 @@ import miles_on_cpu
 import torch
 from async_contract import LOGPROB_GAP, AsyncContract, Scene
 from async_servers import made_up_weights
+from centering import Centering
 from checkouts_miles import MilesTest
 from contract import SIZE
-from focus_rollouts.plugins._miles.settings import FAILURE_FILTER
-from miles.rollout.fully_async_data_buffer import DefaultDataBuffer
-from miles.utils.types import Sample
+from focus_rollouts.plugins._miles.settings import FAILURE_FILTERS
+from miles.rollout.filter_hub.common_filters import group_staleness
+from miles.utils.types import Sample, WeightVersionSpan, WeightVersionsPerCall
 from plugged import MODEL
 from slime_training import LEARNING_RATE, PROMPTS, FullyAsync, OneStepOff, SlimeTraining
 from test_miles import Caching
@@ -21,6 +22,7 @@ class Miles(SlimeTraining, MilesTest):
     script = "train_async.py"
     function = "generate_rollout"
     updates_in_a_step = 2
+    open_groups = 6
 
     def start_server(self):
         super().start_server()
@@ -28,15 +30,19 @@ class Miles(SlimeTraining, MilesTest):
         model.load_state_dict(made_up_weights(0), strict=False)
         self.workers = miles_on_cpu.Workers(self.dir, model, self.update_weights, RANKS, LEARNING_RATE)
 
+    def correction(self):
+        return ["--use-rollout-logprobs" if self.scene.stored_are_old else "--use-tis"]
+
     def fit(self, steps, more):
         evaluation = ["--eval-interval=1", "--eval-prompt-data", "test", self.dir / "held_out.jsonl"]
         args = self.arguments(
             self.job_settings(),
             f"--num-rollout={steps}",
+            f"--rollout-batch-size={self.groups_in_a_step}",
             f"--num-steps-per-rollout={self.updates_in_a_step}",
             f"--actor-num-gpus-per-node={RANKS}",
-            f"--async-max-concurrent-samples={6 * SIZE}",
-            "--use-rollout-logprobs" if self.scene.stored_are_old else "--use-tis",
+            f"--async-max-concurrent-samples={self.open_groups * SIZE}",
+            *self.correction(),
             *["--use-dynamic-batch-size", "--max-tokens-per-gpu=256", "--eps-clip-c=3", "--save-interval=1"],
             *([*evaluation, "--n-samples-per-eval-prompt=2", "--skip-eval-before-train"] * self.scene.validates),
             *more,
@@ -66,6 +72,47 @@ class SynchronousTest(Miles):
         self.assert_gradients(self.trained())
         self.assert_evaluations_are_right({1, 2})  # those of the first process
 
+    def test_the_evaluation_after_a_restart_has_the_weights_of_the_checkpoint(self):
+        evaluation = ["--eval-interval=1", "--eval-prompt-data", "test", self.dir / "held_out.jsonl"]
+        self.train(Scene(restart=True), *evaluation)
+        self.assertEqual({one for row in self.rows("eval-test-2") for one in row["span_version"] if one}, {"1", "2"})
+        self.assertEqual(self.versions_of_steps(), [{0}, {1}])
+
+
+class CenteringTest(Centering, Miles):
+    function = "generate_rollout_fully_async"
+
+    def correction(self):
+        return ["--loss-type=score_centering"]
+
+    def test_top_logprobs_with_truncated_weights(self):
+        self.train(Scene(steps=4), "--rollout-top-logprobs-num=8", "--score-centering-is=tis")
+        self.assert_centered(width=8, cap=2.0)
+
+    def test_top_p_with_the_whole_mask(self):
+        self.take_masks_from_top_ids()
+        self.train(Scene(steps=4), "--rollout-top-p=0.9", "--rollout-top-k=16", "--rollout-top-logprobs-num=20")
+        self.assert_centered(width=None, cap=None)
+
+
+class VersionsTest(Miles):
+    seconds_per_token = 0
+
+    def assert_versions(self, of_steps):
+        self.assertEqual(self.versions_of_steps(), [{version} for version in of_steps])
+        self.assertLess(self.largest_logprob_gap(), LOGPROB_GAP)
+
+    def test_an_interval_with_evaluations(self):
+        self.train(Scene(steps=6, validates=True), "--update-weights-interval=2")
+        self.assert_versions([0, 0, 0, 2, 2, 4])
+        self.assert_evaluations_are_right({0, 2, 4, 6})
+
+    def test_a_restart_within_an_interval(self):
+        fit, ends = self.fit, iter([1, 6])
+        self.fit = lambda _, more: fit(next(ends), more)
+        self.train(Scene(restart=True), "--update-weights-interval=2")
+        self.assert_versions([0, 1, 1, 2, 2, 4])
+
 
 class StalenessTest(Miles):
     function = "generate_rollout_fully_async"
@@ -74,16 +121,17 @@ class StalenessTest(Miles):
         """Returns the largest staleness of each step by miles' own rule. The label of version 0 is 1."""
         found = []
         for step, versions in enumerate(self.versions_of_steps()):
-            group = [Sample(weight_versions=[str(version + 1) for version in versions])]
+            spans = [WeightVersionSpan(str(version + 1), 0, 1) for version in versions]
+            group = [Sample(weight_versions=[WeightVersionsPerCall(spans)])]
             # The round of a step begins before the step before it has been sent to the engines.
-            found.append(DefaultDataBuffer._staleness(group, max(step, 1)))
+            found.append(group_staleness(group, max(step, 1)))
         return found
 
     def new_engine(self):
         return self.enterContext(Caching(self.serve(f"--per-token={self.seconds_per_token}s")))
 
     def test_its_recipe_for_agents_trains_stale_groups(self):
-        recipe = ["--pause-generation-mode=in_place", f"--dynamic-sampling-filter-path={FAILURE_FILTER}"]
+        recipe = ["--pause-generation-mode=in_place", f"--dynamic-sampling-filter-path={FAILURE_FILTERS[0]}"]
         self.train(Scene(steps=4), *recipe, "--over-sampling-batch-size=8", "--balance-data")
         self.assert_right()
         self.assertGreater(max(self.staleness_of_steps()), 0)

@@ -4,12 +4,13 @@ import argparse
 import unittest
 from unittest import mock
 
-from checkouts_slime_plugin import get_slime_extra_args_provider
+import miles_on_cpu
+import slime_on_cpu
 from focus_rollouts.plugins._miles import settings as miles
 from focus_rollouts.plugins._slime import settings as slime
-from miles_on_cpu import arguments
 from recipes import Verdicts
-from test_slime_recipes import DEFAULTS, field, with_plug_in
+from slime_flags import miles_args, slime_args
+from test_slime_recipes import field, with_plug_in
 
 
 def words(flags):
@@ -38,9 +39,14 @@ class WithParser(Verdicts):
 
     def follow(self, recipe, settings):
         args, unknown = self.parse(with_plug_in(recipe, settings))
-        args.eval_datasets = []  # The trainer adds this field after parsing.
-        of_a_fork = {field(flag): settings[flag] for flag in unknown}
-        return self.rules.follow(args, recipe.job_file(), self.rules.TABLE.flags_of(args) | of_a_fork)
+        own = {name: one for name, one in vars(args).items() if not name.startswith(("sglang_", "focus_"))}
+        for name in ("entry", "trainer_id", "trainer_model_id", "megatron_config", "custom_config_path"):
+            own.pop(name, None)  # The rollout function of miles does not get these.
+        own |= {field(flag): settings[flag] for flag in unknown}  # the flags of a fork
+        # The stand-in has the fields that the trainer adds after parsing.
+        whole = {"slime": slime_args, "miles": miles_args}[self.trainer]()
+        vars(whole).update({name: one for name, one in own.items() if one is not None})
+        return self.rules.follow(whole, recipe.job_file(), dict.fromkeys(own))
 
     def test_the_parser_knows_each_flag_after_the_change(self):
         for recipe in self.recipes():
@@ -48,21 +54,16 @@ class WithParser(Verdicts):
                 _, unknown = self.parse(with_plug_in(recipe, recipe.changed() | recipe.moved))
                 self.assertEqual(unknown, [])
 
-    def test_the_defaults_of_the_test_in_ci_are_the_parser_s(self):
-        args, _ = self.parse({"--rollout-batch-size": 1})
-        defaults = DEFAULTS[self.trainer]
-        self.assertEqual({name: getattr(args, name) for name in defaults}, defaults)
-
 
 class SlimeRecipesTest(WithParser, unittest.TestCase):
     trainer, rules = "slime", slime
 
     def add_flags(self, parser):
-        return get_slime_extra_args_provider()(parser)
+        return slime_on_cpu.arguments.get_slime_extra_args_provider()(parser)
 
 
 class MilesRecipesTest(WithParser, unittest.TestCase):
     trainer, rules = "miles", miles
 
     def add_flags(self, parser):
-        return arguments.get_miles_extra_args_provider()(parser)
+        return miles_on_cpu.arguments.get_miles_extra_args_provider()(parser)

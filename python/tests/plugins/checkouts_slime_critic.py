@@ -83,7 +83,7 @@ class GaeTest(unittest.TestCase):
         state = mock.Mock()
         state().cp.size = 1
         names = "get_advantages_and_returns_batch", "chunked_gae"
-        folder = "miles/backends/training_utils/loss_hub"
+        folder = "miles/backends/training_utils/loss/hub"
         own_gae = load(f"{folder}/math_utils.py", *names, get_parallel_state=state, F=torch.nn.functional)
         compute = load(f"{folder}/advantages.py", "compute_advantages", **vars(own_gae)).compute_advantages
         kl = [torch.zeros_like(own) for own in self.data["values"]]

@@ -1,21 +1,14 @@
 """slime's data source and conversion with pictures. It needs a clone, so CI does not run this; see .ci/README.md."""
 
-import functools
 import json
 
 import sighted
-from checkouts_slime_plugin import (
-    Flags,
-    Sample,
-    SlimeRoundTest,
-    call_rollout_fn,
-    plugin,
-)
-from focus_rollouts import pictures, trainers
+from checkouts_slime_plugin import SlimeRoundTest, call_rollout_fn
+from focus_rollouts import pictures
 from shown import pixels
 from sighted import IMAGES, QUESTION
+from slime_on_cpu import converted, plugin
 from slime_servers import Engine
-from theirs import load
 
 
 class SlimePicturesTest(sighted.SightedTest, SlimeRoundTest):
@@ -29,10 +22,7 @@ class SlimePicturesTest(sighted.SightedTest, SlimeRoundTest):
         (self.dir / "tasks.jsonl").write_text("\n".join(map(json.dumps, tasks)))
         call_rollout_fn(plugin.generate_rollout, args, 0, None, evaluation=True)
         samples = [sample for group in self.train(args) for sample in group]
-        manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load(
-            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
-        )._convert_samples_to_train_data(manager, samples)
+        out = converted(args, samples)
         rows = list(zip(out["tokens"], out["rollout_log_probs"], out["multimodal_train_inputs"], strict=True))
         self.assert_pixels(row for row, mask in zip(rows, out["loss_masks"]) if any(mask))
         for ids, _, tensors in rows:

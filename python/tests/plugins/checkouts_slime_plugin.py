@@ -1,17 +1,17 @@
 """slime's data source and conversion with the plug-in. It needs a clone, so CI does not run this; see .ci/README.md."""
 
-import argparse
 import dataclasses
-import functools
 import json
-from types import SimpleNamespace
 from unittest import mock
 
 import numpy
 import routed
+import slime_flags
 import torch
-from focus_rollouts import info, trainers
+from focus_rollouts import info
+from focus_rollouts.plugins._slime.flags import defaults_of
 from focus_rollouts.plugins._slime.rounds import started
+from focus_rollouts.plugins._slime.settings import KNOWN, KNOWN_OF_EVALUATION, TABLE
 from plugged import (
     BROKEN,
     FOLDS,
@@ -25,45 +25,25 @@ from plugged import (
     mean_reward,
     without,
 )
+from slime_on_cpu import BatchBuilder, converted, parsed, parser, plugin
 from slime_servers import Engine, Router
 from theirs import load
 from transformers import AutoTokenizer
 
 with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
-    from focus_rollouts.plugins import slime as plugin
-    from focus_rollouts.plugins._slime.rounds import Rounds
-    from focus_rollouts.plugins._slime.settings import (
-        KNOWN,
-        KNOWN_OF_EVALUATION,
-        TABLE,
-    )
-    from slime.observability.rollout_data_utils import (
-        save_debug_rollout_data,
-        tensorize_rollout_data_for_training,
-        validate_rollout_routed_experts_for_replay,
-    )
+    from slime.data.data_source import RolloutDataSource
+    from slime.observability.rollout_data_utils import save_debug_rollout_data, tensorize_rollout_data_for_training
     from slime.observability.rollout_metrics import compute_metrics_from_samples
     from slime.rollout.base_types import call_rollout_fn
-    from slime.rollout.data_source import RolloutDataSource
-    from slime.rollout.filter_hub.dynamic_sampling_filters import (
-        check_reward_nonzero_std,
-    )
-    from slime.utils import arguments
-    from slime.utils.arguments import get_slime_extra_args_provider
+    from slime.rollout.filter_hub.dynamic_sampling_filters import check_reward_nonzero_std
     from slime.utils.eval_config import EvalDatasetConfig
     from slime.utils.types import Sample
 
 
-class Flags(SimpleNamespace):
-    def __getattr__(self, name):
-        return None
-
-
-def parsed(*line):
-    """Returns slime's own flags, as its parser gives them."""
-    return vars(
-        get_slime_extra_args_provider()(argparse.ArgumentParser()).parse_args(["--rollout-batch-size=3", *line])
-    )
+def start(args):
+    """Does what the first call does before it plays."""
+    with mock.patch.dict(started):
+        return plugin._rounds(args, 0, is_evaluation=False)
 
 
 class SlimeRoundTest(PluginTest):
@@ -80,38 +60,26 @@ class SlimeRoundTest(PluginTest):
             )
         )
         columns = {"input_key": "text", "metadata_key": "metadata"}
-        given = Flags(
+        args = parsed(
+            *["--rollout-batch-size=3", "--num-rollout=1", "--max-tokens-per-gpu=256", *line],
             focus_job=self.job,
             focus_set=settings,
-            save=self.dir,
+            save=str(self.dir),
+            ref_load=str(self.dir),
             hf_checkpoint=MODEL,
             sglang_router_ip="127.0.0.1",
             sglang_router_port=router.server_port,
-            rollout_global_dataset=True,
             prompt_data=str(data),
             **columns,
-            rollout_batch_size=3,
             n_samples_per_prompt=4,
             global_batch_size=12,
             rollout_max_response_len=12,
             rollout_temperature=0.9,
-            rollout_top_p=1.0,
-            rollout_top_k=-1,
-            advantage_estimator="grpo",
             custom_reward_post_process_path="focus_rollouts.trainers.slime_advantages",
-            eval_datasets=[
-                EvalDatasetConfig(
-                    "test",
-                    str(data),
-                    **columns,
-                    n_samples_per_eval_prompt=2,
-                    temperature=0.5,
-                    top_p=1,
-                    max_response_len=12,
-                )
-            ],
         )
-        return Flags(**parsed(*line) | vars(given))
+        how = {"n_samples_per_eval_prompt": 2, "temperature": 0.5, "top_p": 1, "max_response_len": 12}
+        args.eval_datasets = [EvalDatasetConfig("test", str(data), **columns, **how)]
+        return args
 
     def train(self, args):
         trained = call_rollout_fn(plugin.generate_rollout, args, 0, RolloutDataSource(args), evaluation=False)
@@ -137,7 +105,8 @@ class SlimePluginTest(SlimeRoundTest):
     def test_the_log_has_the_seconds_of_all_batches_of_its_step(self):
         path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
         batches = self.watch()
-        args = self.flags(line=[f"--dynamic-sampling-filter-path={path}", "--over-sampling-batch-size=1"])
+        args = self.flags(line=[f"--dynamic-sampling-filter-path={path}", "--over-sampling-batch-size=3"])
+        args.over_sampling_batch_size = 1
         trained = call_rollout_fn(plugin.generate_rollout, args, 0, RolloutDataSource(args), evaluation=False)
         started.pop(id(args)).player.close()
         self.assertEqual(len(batches), 3)
@@ -178,10 +147,7 @@ class SlimePluginTest(SlimeRoundTest):
     def test_a_manager_in_python(self):
         args = self.flags(*OWN_MANAGER)
         samples = [sample for group in self.train(args) for sample in group]
-        manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load(
-            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
-        )._convert_samples_to_train_data(manager, samples)
+        out = converted(args, samples)
         self.assert_own_manager(self.rows())
         self.assert_trained(
             self.rows(),
@@ -193,10 +159,7 @@ class SlimePluginTest(SlimeRoundTest):
         trained, held_out = self.train_and_evaluate(args, 5)
         samples = [sample for group in trained.samples for sample in group]
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
-        manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load(
-            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
-        )._convert_samples_to_train_data(manager, samples)
+        out = converted(args, samples)
         self.assertEqual(len(set(out["rollout_ids"])), 12)
         self.assert_folded_in_place(self.rows())
         self.assert_trained(
@@ -223,6 +186,7 @@ class SlimePluginTest(SlimeRoundTest):
             rollout_top_p=0.9,
             hf_checkpoint=routed.model(self.dir),
             num_layers=routed.LAYERS,
+            num_experts=300,
             moe_router_topk=routed.PER_TOKEN,
         )
         with self.assertRaisesRegex(ValueError, "add --rollout-top-k"):
@@ -235,15 +199,7 @@ class SlimePluginTest(SlimeRoundTest):
             self.train(args)
         samples = [sample for group in self.train(args) for sample in group]
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
-        given = {
-            "Sample": Sample,
-            "get_source": str,
-            "validate_rollout_routed_experts_for_replay": validate_rollout_routed_experts_for_replay,
-        }
-        manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", **given)._convert_samples_to_train_data(
-            manager, samples
-        )
+        out = converted(args, samples)
         tensorize_rollout_data_for_training(out)
         mpu = mock.Mock(
             **{"get_context_parallel_world_size.return_value": 1, "get_tensor_model_parallel_rank.return_value": 0}
@@ -278,10 +234,7 @@ class SlimePluginTest(SlimeRoundTest):
         args = self.flags(*FOLDS, "teacher=tinylm", line=line)
         args.rollout_temperature = 1.0
         samples = [sample for group in self.train(args) for sample in group]
-        manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
-        out = load(
-            "slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str
-        )._convert_samples_to_train_data(manager, samples)
+        out = converted(args, samples)
         tensorize_rollout_data_for_training(out)
         advantages = [torch.zeros(len(mask)) for mask in out["loss_masks"]]
         load("slime/backends/megatron_utils/loss.py", "apply_opd_kl_to_advantages").apply_opd_kl_to_advantages(
@@ -293,12 +246,11 @@ class SlimePluginTest(SlimeRoundTest):
     def test_the_advantages_of_dr_grpo_are_those_of_slime(self):
         args = self.flags(line=["--disable-grpo-std-normalization"])
         self.train(args)
-        theirs = load("slime/ray/rollout.py", "_post_process_rewards")._post_process_rewards
+        args.custom_reward_post_process_path = None
+        theirs = BatchBuilder(args)._post_process_rewards
         for group in by_rollout(self.rows()):
             rewards, _, got = zip(*group)
-            numpy.testing.assert_allclose(
-                got, theirs(Flags(args=args), [Sample(reward=r) for r in rewards])[1], atol=1e-6
-            )
+            numpy.testing.assert_allclose(got, theirs([Sample(reward=r) for r in rewards])[1], atol=1e-6)
 
     def test_its_filter_replaces_groups(self):
         path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
@@ -317,7 +269,7 @@ class SlimePluginTest(SlimeRoundTest):
 
     def test_it_names_the_keys_that_it_replaces(self):
         self.assert_names_replaced(
-            lambda keys: Rounds(plugin._Slime(self.flags(*keys, server="unused"))),
+            lambda keys: start(self.flags(*keys, server="unused")),
             "--n-samples-per-prompt",
             "--rollout-temperature",
             "--rollout-max-response-len",
@@ -329,36 +281,45 @@ class SlimePluginTest(SlimeRoundTest):
             mock.patch("focus_rollouts.plugins._slime.settings.TABLE", dataclasses.replace(TABLE, known=older))
         )
 
-        def start(line):
-            Rounds(plugin._Slime(self.flags(line=line, server="unused")))
+        def with_line(line):
+            start(self.flags(line=line, server="unused"))
 
-        self.assert_only_its_default_passes(start, [], [["--rollout-seed=1"]], "slime.*", "--rollout-seed")
-        with (
-            mock.patch.dict("sys.modules", {"slime.utils.arguments": mock.Mock(spec=[], __spec__=arguments.__spec__)}),
-            self.assertRaisesRegex(ValueError, "does not know --rollout-seed"),
-        ):
-            start([])
+        self.assert_only_its_default_passes(with_line, [], [["--rollout-seed=1"]], "slime.*", "--rollout-seed")
 
     def test_a_new_key_of_an_evaluation_passes_only_with_the_default_of_slime(self):
         newer = dataclasses.make_dataclass("EvalDatasetConfig", [("novelty", int, 3)], bases=(EvalDatasetConfig,))
         self.enterContext(mock.patch("slime.utils.eval_config.EvalDatasetConfig", newer))
 
-        def start(value):
+        def with_value(value):
             args = self.flags(server="unused")
             args.eval_datasets = [newer(name, "tasks.jsonl", novelty=value) for name in "ab"]
-            Rounds(plugin._Slime(args))
+            start(args)
 
-        self.assert_only_its_default_passes(start, 3, [4], "slime.*", "novelty of an evaluation")
+        self.assert_only_its_default_passes(with_value, 3, [4], "slime.*", "novelty of an evaluation")
 
     def test_every_flag_of_slime_is_in_a_list(self):
-        self.assertEqual(TABLE.flags_of(Flags(**parsed(), hidden_size=8)), parsed())
-        self.assertEqual(KNOWN.unknown(list(parsed())), [])
+        self.assertEqual(KNOWN.unknown(list(defaults_of(parser()))), [])
         self.assertEqual(KNOWN_OF_EVALUATION.unknown(list(vars(EvalDatasetConfig("a", "b")))), [])
+
+    def test_the_stand_ins_of_ci_have_only_what_slime_has(self):
+        args = parsed(*slime_flags.LINE.split())
+        self.assertEqual({name: getattr(args, name) for name in slime_flags.SLIME}, slime_flags.SLIME)
+        self.assertLessEqual(vars(slime_flags.Place(0, "", {})).keys(), vars(Sample()).keys())
+
+    def test_what_another_release_lacks_is_named(self):
+        args = self.flags(server="unused")
+        del args.use_score_centering
+        with (
+            mock.patch("slime.ray.rollout.RolloutManager", object),
+            self.assertRaisesRegex(ImportError, r"lacks \S+use_score_centering, \S+pause_rollout_admission"),
+        ):
+            start(args)
 
     def test_flags_that_would_have_no_effect(self):
         for flag in (
             "--disable-rewards-normalization",
             "--rollout-sample-filter-path=a.b",
+            "--flush-cache-interval=2",
         ):
             with self.subTest(flag), self.assertRaisesRegex(ValueError, flag.split("=")[0]):
                 plugin.generate_rollout(self.flags(line=[flag]), 0, None)

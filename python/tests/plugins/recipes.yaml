@@ -35,7 +35,6 @@
     --n-samples-per-prompt: 1
     --rollout-batch-size: 128
     --global-batch-size: 128
-    --update-weights-interval: 1
     --rollout-max-response-len: 10240
     --rollout-max-context-len: 65536
     # Only the recipe's fork of slime has these flags. Its --lambd-critic is 1.
@@ -85,9 +84,9 @@
   source:
     repository: THUDM/slime
     path: examples/coding_agent_rl/run_qwen36_35b_a3b_swe_8nodes.sh
-    commit: 624b824a898ab0ec1fcb4d373004c7f3852bf515
-  # The recipe asks for GRPO. If a rollout has several sequences, slime compares the whole batch instead, which its own
-  # _fanout_test_helpers.py calls wrong. focus compares the rollouts of each task.
+    commit: 0b0c277d5b4cc66efc3b6db269e2e5184e8f3b1e
+  # The recipe asks for GRPO. If a rollout has several sequences, slime compares the whole batch instead.
+  # focus compares the rollouts of each task.
   settings:
     --advantage-estimator: grpo
     --kl-coef: 0.0
@@ -378,7 +377,7 @@
   source:
     repository: THUDM/slime
     path: examples/tau-bench/run_qwen3_4B.sh
-    commit: 624b824a898ab0ec1fcb4d373004c7f3852bf515
+    commit: 0b0c277d5b4cc66efc3b6db269e2e5184e8f3b1e
   settings:
     --advantage-estimator: grpo
     --use-kl-loss: true
@@ -403,7 +402,7 @@
   source:
     repository: THUDM/slime
     path: examples/multi_agent/run-qwen3-30B-A3B-multi-agent.sh
-    commit: 624b824a898ab0ec1fcb4d373004c7f3852bf515
+    commit: 0b0c277d5b4cc66efc3b6db269e2e5184e8f3b1e
   # It asks for GRPO, and slime compares the whole batch instead, as for the coding agent.
   settings:
     --advantage-estimator: grpo
@@ -434,7 +433,7 @@
   source:
     repository: radixark/miles
     path: examples/swe-agent-harbor-docker/run.py
-    commit: 31f1ca961a94cb860cec3b2dea34ec332bfa8f76
+    commit: cacb3cc0c2837ad42cfec4e327e8d39a51050b24
   settings:
     --advantage-estimator: grpo
     --use-kl-loss: true
@@ -450,8 +449,10 @@
     --colocate: true
     --rollout-temperature: 0.8
     --rollout-max-response-len: 8192
+    --max-seq-len: 65536
   moved:
     --custom-generate-function-path: miles.rollout.generate_hub.agentic_tool_call.generate
+    --custom-agent-function-path: swe_agent_function.run
     --custom-rm-path: generate.reward_func
     --use-session-server: true
     --tito-model: glm47
@@ -462,7 +463,7 @@
   source:
     repository: radixark/miles
     path: examples/swe-agent-harbor-docker/run-glm47-flash-agentic-async.py
-    commit: 31f1ca961a94cb860cec3b2dea34ec332bfa8f76
+    commit: cacb3cc0c2837ad42cfec4e327e8d39a51050b24
   asynchronous: true
   settings:
     --advantage-estimator: grpo
@@ -479,11 +480,12 @@
     --balance-data: true
     --pause-generation-mode: in_place
     --update-weight-transfer-mode: broadcast
-    --use-fault-tolerance: true
     --rollout-temperature: 0.8
     --rollout-max-response-len: 8192
+    --max-seq-len: 16384
   moved:
     --fully-async: true # the plug-in has a function for this mode
+    --custom-agent-function-path: swe_agent_function.run
     --custom-generate-function-path: miles.rollout.generate_hub.agentic_tool_call.generate
     --custom-rm-path: generate.reward_func
     --use-session-server: true

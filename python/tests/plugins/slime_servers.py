@@ -61,8 +61,9 @@ class Router(_Local):
         super().__init__()
 
     def answer(self, method: str, path: str, body: bytes | None) -> tuple[int, bytes]:
-        lists = {"/workers": {"workers": [{"url": url} for url in self.urls]}, "/list_workers": {"urls": self.urls}}
-        return 200, json.dumps(lists[path]).encode()
+        if path != "/workers":
+            return 404, b"{}"
+        return 200, json.dumps({"workers": [{"url": url} for url in self.urls]}).encode()
 
 
 class Engine(_Local):

@@ -7,6 +7,7 @@ from focus_rollouts.plugins._samples import scored
 from focus_rollouts.plugins._slime import settings as slime_settings
 from focus_rollouts.plugins._slime.rules import one_advantage
 from plugged import BY_TOKEN, FOLDS, MODEL, TASKS, PluginTest
+from slime_flags import slime_args
 
 HOW = Sampling(2, 8, 1, 1, None)
 
@@ -58,12 +59,6 @@ class MethodsTest(PluginTest):
                 player.close()
 
     def test_slime_refuses_an_advantage_for_each_token(self) -> None:
-        class Flags:
-            rollout_top_p = n_samples_per_prompt = 1
-
-            def __getattr__(self, name: str) -> None:
-                return None
-
         for settings, is_refused in ([], False), ([BY_TOKEN], True):
-            problems = slime_settings.follow(Flags(), JobFile(self.job, settings), {})
+            problems = slime_settings.follow(slime_args(), JobFile(self.job, settings), {})
             self.assertEqual(bool(problems[one_advantage("slime")]), is_refused)

@@ -1,37 +1,31 @@
 """What the plug-in does for miles and not for slime. checkouts_miles*.py check it with a clone of miles."""
 
 import dataclasses
-import enum
 import itertools
-from argparse import Namespace
 from types import SimpleNamespace
 from unittest import mock
 
+import numpy
 from focus_rollouts import JobError
+from focus_rollouts._rows._top import Top
+from focus_rollouts.named import Sets
 from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._miles import trainer
-from focus_rollouts.plugins._miles.settings import FAILURE_FILTER, SPREAD_FILTER, follow
+from focus_rollouts.plugins._miles.settings import FAILURE_FILTERS, SPREAD_FILTERS
+from focus_rollouts.plugins._releases import Names, require
 from focus_rollouts.plugins._samples import blank
 from focus_rollouts.plugins._slime.rounds import Rounds
 from focus_rollouts.plugins._slime.rules import HOOK
 from focus_rollouts.plugins._slime.trainer import Imported, Limits
 from plugged import FOLDS, MODEL, TASKS, PluginTest
+from slime_flags import MILES, Place, flags_of, miles_args
 from slime_servers import Engine, Router
 
 FLAGS = {
     "hf_checkpoint": MODEL,
     "custom_reward_post_process_path": HOOK,
-    "train_backend": "megatron",
-    "rollout_batch_size": 2,
-    "n_samples_per_prompt": 4,
-    "global_batch_size": 8,
-    "actor_num_nodes": 1,
-    "actor_num_gpus_per_node": 2,
     "use_dynamic_batch_size": True,
     "rollout_max_response_len": 12,
-    "rollout_temperature": 1.0,
-    "rollout_top_p": 1.0,
-    "update_weights_interval": 1,
     "use_tis": True,
 }
 # One rollout of the first task fails, whatever it replies.
@@ -49,33 +43,9 @@ def compute_score(data_source, solution_str):
 """
 
 
-class Flags(Namespace):
-    def __getattr__(self, name):
-        if name.startswith("focus_"):
-            raise AttributeError(name)
-
-
-@dataclasses.dataclass
-class Place:
-    """The fields of miles' `Sample` that the plug-in uses."""
-
-    Status = enum.Enum("Status", "COMPLETED TRUNCATED")
-    index: int
-    prompt: object
-    metadata: dict
-    label: object = None
-    tokens: object = None
-    response_length: object = None
-    loss_mask: object = None
-    rollout_log_probs: object = None
-    reward: object = None
-    status: object = None
-    rollout_id: object = None
-
-
 class Source:
     def __init__(self):
-        self.numbers, self.returned = itertools.count(), []
+        self.numbers = itertools.count()
 
     def get_samples(self, count):
         return [
@@ -83,15 +53,10 @@ class Source:
             for n in itertools.islice(self.numbers, count)
         ]
 
-    def add_samples(self, groups):
-        self.returned += groups
-
 
 class WithoutMiles(trainer.Miles):
     imported = Imported(Place, SimpleNamespace, SimpleNamespace, None, None, None)
-
-    def follow(self, file):
-        return follow(self.args, file, {})
+    sampling_mask = Sets
 
 
 class Caching(Engine):
@@ -110,26 +75,44 @@ class Caching(Engine):
 
 
 def miles(**flags):
-    return WithoutMiles(Flags(**FLAGS | flags))
+    return WithoutMiles(miles_args(**FLAGS | {"world_size": 2} | flags), flags_of(MILES))
 
 
 class SettingsTest(PluginTest):
     def problems(self, *job, **flags):
-        found = follow(Flags(**FLAGS | flags), JobFile(self.job, job), FLAGS | flags)
+        found = miles(**flags).follow(JobFile(self.job, job))
         return "\n".join(text for text, holds in found.items() if holds)
 
     def test_folds_need_the_schedule_by_rollouts(self):
         self.assertEqual(self.problems(*FOLDS), "")
         for flags, named in [
             ({"train_backend": "fsdp"}, "--train-backend fsdp"),
-            ({"indep_dp": True}, "--indep-dp"),
-            ({"delay_split_train_data_by_dp": True}, "--delay-split-train-data-by-dp"),
+            ({"train_backend": "torchtitan"}, "--train-backend torchtitan"),
         ]:
             with self.subTest(named):
                 self.assertEqual(self.problems(**flags), "")
-                self.assertRegex(self.problems(*FOLDS, **flags), f"^with {named}, miles counts each training sequence")
+                self.assertRegex(self.problems(*FOLDS, **flags), f"^with {named}, miles can count each")
                 self.assertIn("needs whole updates", self.problems(**flags, global_batch_size=6))
         self.assertEqual(self.problems(global_batch_size=6), "")
+        self.assertEqual(self.problems(indep_dp=True), "")
+        self.assertIn("with --indep-dp", self.problems(*FOLDS, indep_dp=True))
+
+    def test_the_stand_in_has_each_field_that_the_plug_in_checks_for(self):
+        require(trainer.Miles.releases, Names(miles_args(), trainer.READ))
+
+    def test_one_trainer_must_follow_the_command_line(self):
+        def problems(**overrides):
+            trainers = [SimpleNamespace(model_id=name, overrides=own) for name, own in overrides.items()]
+            return self.problems(raw_megatron=SimpleNamespace(trainers=trainers))
+
+        self.assertEqual(problems(a={"lr": 0.1}), "")
+        self.assertIn("does not follow global_batch_size", problems(a={"global_batch_size": 4}))
+        self.assertIn("one policy", problems(a={}, b={}))
+
+    def test_the_old_actor_corrects_only_rounds_of_one_version(self):
+        one = miles(use_tis=False, keep_old_actor=True)
+        self.assertEqual((one.reads_logprobs(), one.keeps_old_weights()), (False, True))
+        self.assertTrue(miles(use_tis=False, loss_type="score_centering").reads_logprobs())
 
     def test_folds_must_not_decide_on_a_partial_update(self):
         partial = {"allow_partial_train_step": True}
@@ -146,6 +129,9 @@ class SettingsTest(PluginTest):
             "chat_template_path": "fixed.jinja",
             "use_rollout_indexer_replay": True,
             "opd_log_prob_top_k": 16,
+            "length_penalty_coeff": 0.5,
+            "use_output_store": True,
+            "rollout_data_yaml_config": "mix.yaml",
             "dynamic_sampling_filter_path": "mine.keep",
             "advantage_estimator": "reinforce_plus_plus",
         }.items():
@@ -160,18 +146,35 @@ class SettingsTest(PluginTest):
         self.assertEqual(self.problems(*FOLDS, advantage_estimator="ppo", lambd=0.95), "")
         self.assertIn("--lambd would have no effect", self.problems(*FOLDS, lambd=0.95))
 
-    def test_the_job_records_experts_but_no_sampling_masks(self):
-        file = JobFile(self.job)
-        follow(Flags(**FLAGS | {"rollout_top_p": 0.9, "use_rollout_routing_replay": True}), file, {})
-        self.assertEqual(file.arrays, ["routed_experts"])
-        self.assertIn("would not use the sampling mask", self.problems("arrays=[sampling_mask]", rollout_top_p=0.9))
+    def test_the_job_records_only_what_the_loss_needs(self):
+        masks = {"rollout_top_k": 5, "use_sampling_support_replay": True}
+        for flags, arrays, top in [
+            ({}, [], 0),
+            ({"use_rollout_routing_replay": True}, ["routed_experts"], 0),
+            (masks, ["sampling_mask"], 0),
+            ({"loss_type": "score_centering", "rollout_top_logprobs_num": 8}, [], 8),
+        ]:
+            file = JobFile(self.job)
+            miles(**flags).follow(file)
+            self.assertEqual((file.arrays, file.top_logprobs), (arrays, top), flags)
+
+    def test_a_token_that_was_not_sampled_is_its_own_mask(self):
+        kept = Sets(numpy.int32([5, 9, 7]), numpy.int32([0, 0, 2, 2, 2, 3, 3]))
+        sample = dataclasses.replace(blank(length=6), response=[1, 9, 2, 3, 7, 4], kept=kept)
+        mask = miles().distribution(sample, 0)["rollout_sampling_mask"]
+        self.assertEqual([one.tolist() for one in mask], [[1], [5, 9], [2], [3], [7], [4]])
+
+    def test_a_mask_with_more_ids_than_the_top_logprobs_is_refused(self):
+        top, kept = Top(numpy.int32([[5]]), numpy.float32([[-0.7]])), Sets(numpy.int32([5, 9]), numpy.int32([0, 2]))
+        with self.assertRaisesRegex(ValueError, "mask of 2 ids: raise --rollout-top-logprobs-num"):
+            miles().distribution(dataclasses.replace(blank(), mask=[True], top=top, kept=kept), 1)
 
     def test_a_batch_with_images_and_parts_of_rollouts_is_refused(self):
         text = blank()
         shown = dataclasses.replace(text, pictures=[{"start": 0, "length": 1}])
         self.assertEqual(miles().missing([[text, text]] + [[text]] * 7), [1] + [0] * 7)
         self.assertEqual(miles().missing([[shown]] + [[text]] * 7), [0] * 8)
-        with self.assertRaisesRegex(ValueError, "with images, miles counts"):
+        with self.assertRaisesRegex(ValueError, "with images, miles can count"):
             miles().missing([[text, text], [shown]] + [[text]] * 6)
 
     def test_the_limits_of_the_fully_asynchronous_mode(self):
@@ -180,7 +183,8 @@ class SettingsTest(PluginTest):
         self.assertEqual(miles(**flags).limits(3), Limits(5, 0, True))
 
     def test_each_filter_has_its_own_rule(self):
-        for path, rule in {None: (None, 0), SPREAD_FILTER: (1e-8, 0), FAILURE_FILTER: (None, 4)}.items():
+        rules = {None: (None, 0)} | dict.fromkeys(SPREAD_FILTERS, (1e-8, 0)) | dict.fromkeys(FAILURE_FILTERS, (None, 4))
+        for path, rule in rules.items():
             one = miles(dynamic_sampling_filter_path=path)
             self.assertEqual((one.least_spread(), one.least_rollouts()), rule)
 
@@ -197,16 +201,12 @@ class EnginesTest(PluginTest):
         return miles(sglang_router_ip="127.0.0.1", sglang_router_port=self.router.server_port, **flags)
 
     def rounds(self, *job, **flags):
-        rounds = Rounds(self.behind_router(focus_job=self.job, focus_set=job, save=self.dir, **flags))
+        rounds = Rounds(self.behind_router(focus_job=self.job, focus_set=job, save=self.dir, **flags), 0)
         self.addCleanup(rounds.player.close)
         return rounds
 
-    def test_its_own_router_has_only_a_list_of_urls(self):
-        one = self.behind_router(use_miles_router=True)
-        with mock.patch.object(self.router, "answer", wraps=self.router.answer) as answer:
-            self.assertEqual(one.engine_urls(), [self.engine.url])
-        answer.assert_called_once_with("GET", "/list_workers", None)
-        self.assertEqual(self.engine.flushes, 0)
+    def test_a_cache_that_the_update_has_emptied_is_left_alone(self):
+        self.assertEqual((self.behind_router().engine_urls(), self.engine.flushes), ([self.engine.url], 0))
 
     def test_a_cache_that_an_update_has_left_is_emptied_once(self):
         one = self.behind_router(refusals=2, pause_generation_mode="in_place")
@@ -226,20 +226,20 @@ class EnginesTest(PluginTest):
         self.assertGreater(max(len(entry) for group in groups for entry in group), 1)
 
     def trained_prompts(self, mode, **flags):
-        """Returns the numbers of the trained prompts and of the returned ones, when a rollout of prompt 0 fails."""
+        """Returns the numbers of the trained prompts and how many groups have played, when one rollout of prompt 0 fails."""
         (self.dir / "reward.py").write_text(FAILS_ONCE)
-        source = Source()
         rounds = self.rounds("run.retries=-1", async_max_concurrent_samples=4, **flags)
-        groups = getattr(rounds, mode)(0, source).samples
+        groups = getattr(rounds, mode)(0, Source()).samples
         self.assertEqual(list(map(len, groups)), [4, 4])
-        return [group[0][0].index // 4 for group in groups], [group[0].index // 4 for group in source.returned]
+        rounds.close()
+        return [group[0][0].index // 4 for group in groups], len({row["group_id"] for row in self.rows()})
 
     def test_a_blank_sequence_replaces_a_failed_rollout(self):
-        self.assertEqual(self.trained_prompts("train_fully_async"), ([0, 1], []))
+        self.assertEqual(self.trained_prompts("train_fully_async"), ([0, 1], 2))
 
     def test_the_filter_of_failures_replaces_its_group(self):
-        self.assertEqual(self.trained_prompts("train", dynamic_sampling_filter_path=FAILURE_FILTER), ([1, 2], []))
+        self.assertEqual(self.trained_prompts("train", dynamic_sampling_filter_path=FAILURE_FILTERS[0]), ([1, 2], 4))
 
-    def test_the_fully_asynchronous_mode_returns_the_prompt_of_such_a_group(self):
-        flags = {"dynamic_sampling_filter_path": FAILURE_FILTER, "async_unused_samples_handler": "retry"}
-        self.assertEqual(self.trained_prompts("train_fully_async", **flags), ([1, 2], [0]))
+    def test_the_fully_asynchronous_mode_plays_the_prompt_of_such_a_group_again(self):
+        flags = {"dynamic_sampling_filter_path": FAILURE_FILTERS[0], "async_unused_samples_handler": "retry"}
+        self.assertEqual(self.trained_prompts("train_fully_async", **flags), ([0, 1], 3))

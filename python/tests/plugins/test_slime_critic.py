@@ -19,7 +19,7 @@ from focus_rollouts.plugins._slime.critic import GAE
 from focus_rollouts.plugins._slime.rules import HOOK, sampling
 from focus_rollouts.plugins._slime.samples import Converter
 from focus_rollouts.plugins._slime.settings import follow
-from test_miles import Place
+from slime_flags import SLIME, Place, flags_of, slime_args
 
 PPO = {
     "advantage_estimator": "ppo",
@@ -80,8 +80,8 @@ class RulesTest(unittest.TestCase):
             path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "roles.yaml")
             path.write_text(f"megatron: {roles}")
             flags["megatron_config_path"] = str(path)
-        self.args, self.file = Namespace(eval_datasets=None, **PPO | flags), JobFile(os.devnull, job)
-        found = follow(self.args, self.file, PPO | flags)
+        self.args, self.file = slime_args(**PPO | flags), JobFile(os.devnull, job)
+        found = follow(self.args, self.file, flags_of(SLIME))
         return "\n".join(filter(found.get, found))
 
     def test_the_job_gets_the_setting_for_a_critic(self):

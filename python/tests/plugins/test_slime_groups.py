@@ -2,6 +2,7 @@
 
 import collections
 import random
+import threading
 import unittest
 from types import SimpleNamespace
 from unittest import mock
@@ -9,6 +10,7 @@ from unittest import mock
 from focus_rollouts import JobError
 from focus_rollouts.plugins._samples import blank
 from focus_rollouts.plugins._slime import asynchronous
+from focus_rollouts.plugins._slime.rounds import Rounds
 from focus_rollouts.plugins._slime.trainer import Limits
 from focus_rollouts.plugins._slime.versions import Versions
 from focus_rollouts.plugins._stream import Group
@@ -22,7 +24,7 @@ class World:
 
     def __init__(self, seed):
         self.random = random.Random(seed)
-        self.taken, self.buffer, self.returned = 0, [], []
+        self.taken = 0
         self.open = {}  # for each prompt, its first version and the function that delivers its group
         self.ended = []  # the prompt, the outcome and the first version of each group
         self.dropped = []
@@ -35,14 +37,8 @@ class World:
     def get_samples(self, count):
         assert count == 1
         assert self.finished.empty(), "a prompt begins while a finished group waits"
-        if self.buffer:
-            return [self.buffer.pop(0)]
         self.taken += 1
         return [[SimpleNamespace(index=self.taken, prompt=str(self.taken), label=None, metadata={})]]
-
-    def add_samples(self, groups):
-        self.buffer += groups
-        self.returned += [places[0].index for places in groups]
 
     def new_stream(self, *_, **__):
         self.streams += 1
@@ -89,20 +85,25 @@ class GroupsTest(unittest.TestCase):
         self.enterContext(mock.patch.object(asynchronous, "scored", lambda rollouts: rollouts))
 
     def start(self, seed, least_spread=None):
-        self.world, self.versions = World(seed), Versions(1)
+        self.world, self.versions = World(seed), Versions(1, 0)
         self.enterContext(mock.patch.object(asynchronous, "Stream", self.world.new_stream))
         trainer = mock.Mock(least_spread=lambda: least_spread, least_rollouts=lambda: 0)
         trainer.args.rollout_batch_size = BATCH
         self.player = mock.Mock(**{"file.starts": []})
         self.mode = asynchronous.Asynchronous(trainer, self.player, self.versions)
         self.world.finished = self.mode._finished
+        self.rounds = object.__new__(Rounds)
+        parts = {"trainer": trainer, "_asynchronous": self.mode, "_one_call": threading.Lock()}
+        vars(self.rounds).update(parts, _output=lambda *both: both)
 
     def round(self, number, limits, engine="first"):
         """Makes a call of train_async.py, and returns the prompts of its groups and its metrics."""
         version = self.versions.of_round(number, str(max(1, number)))
-        with self.mode.playing({"engine": engine}, version):
-            groups, metrics = self.mode.take(number, self.world, limits)
+        self.rounds._begin_round = lambda _: ({"engine": engine}, version, SimpleNamespace(urls=[engine]))
+        self.rounds.trainer.limits = lambda _: limits
+        groups, metrics = self.rounds.train_fully_async(number, self.world)
         self.assertIsNone(self.world.version, "the job plays between two calls")
+        del metrics["focus/seconds/hand_over"]
         return [group.places[0].index for group in groups], metrics
 
     def test_each_group_leaves_in_the_one_way_that_its_facts_decide(self):
@@ -138,13 +139,12 @@ class GroupsTest(unittest.TestCase):
             self.assertEqual(prompts, sorted(expected))
             self.assertEqual(metrics, {"trained": prompts, "step": number, "focus/dropped/zero_spread": filtered})
         self.assertEqual(world.dropped, stale)
-        self.assertEqual(world.returned, retried if limits.retries else [])
         self.assertEqual(world.most_open, OPEN)
         self.assertEqual((world.streams, self.player.make_way.call_count), (2, 1) if replaced_at else (1, 0))
-        # Each prompt that the source has given has left, or waits, or is open, or is back in the source.
+        # Each prompt that the source has given has left, or waits, or is open, or waits for its retry.
         waiting = [prompt for prompt, _, _ in world.ended[seen:]]
-        found = left + collections.Counter([*waiting, *world.open, *(places[0].index for places in world.buffer)])
-        self.assertEqual(found, collections.Counter([*range(1, world.taken + 1), *world.returned]))
+        found = left + collections.Counter([*waiting, *world.open, *(places[0].index for places in self.mode._again)])
+        self.assertEqual(found, collections.Counter([*range(1, world.taken + 1), *retried * limits.retries]))
 
     def test_a_broken_task_does_not_keep_its_place(self):
         self.start(0)

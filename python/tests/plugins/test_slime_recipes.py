@@ -1,6 +1,5 @@
 """The published recipes for slime and miles, without those trainers. checkouts_recipes.py uses their own parsers."""
 
-import argparse
 import unittest
 
 from focus_rollouts.plugins._miles import settings as miles
@@ -8,21 +7,7 @@ from focus_rollouts.plugins._slime import settings as slime
 from focus_rollouts.plugins._slime.critic import GAE
 from focus_rollouts.plugins._slime.rules import HOOK
 from recipes import Verdicts
-
-_SHARED = {
-    "lambd": 1.0,
-    "grpo_std_normalization": True,
-    "rollout_temperature": 1.0,
-    "rollout_top_p": 1.0,
-    "rollout_top_k": -1,
-}
-# The defaults of the trainers' parsers. The other flags that the rules read are off by default.
-DEFAULTS = {"slime": _SHARED, "miles": _SHARED | {"train_backend": "megatron"}}
-
-
-class Flags(argparse.Namespace):
-    def __getattr__(self, name):
-        return None
+from slime_flags import miles_args, slime_args
 
 
 def field(flag):
@@ -46,7 +31,9 @@ class WithoutTrainer(Verdicts):
 
     def follow(self, recipe, settings):
         flags = {field(flag): value for flag, value in with_plug_in(recipe, settings).items()}
-        return self.rules.follow(Flags(**DEFAULTS[self.trainer] | flags), recipe.job_file(), flags)
+        args = {"slime": slime_args, "miles": miles_args}[self.trainer]()
+        vars(args).update(flags)  # checkouts_recipes.py checks that the trainer has these flags.
+        return self.rules.follow(args, recipe.job_file(), dict.fromkeys(flags))
 
 
 class SlimeRecipesTest(WithoutTrainer, unittest.TestCase):

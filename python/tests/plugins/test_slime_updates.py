@@ -7,8 +7,6 @@ from types import SimpleNamespace
 from focus_rollouts.plugins._slime.updates import log_each_rollout_once, missing
 
 FLAGS = {
-    "actor_num_nodes": 2,
-    "actor_num_gpus_per_node": 4,
     "global_batch_size": 2,
     "micro_batch_size": 3,
     "use_dynamic_batch_size": True,
@@ -33,11 +31,11 @@ class SlimeUpdatesTest(unittest.TestCase):
             ({"debug_rollout_only": True}, [3, 9]),
         ]:
             with self.subTest(flags):
-                blanks = missing(SimpleNamespace(**FLAGS | flags), sizes)
+                blanks = missing(SimpleNamespace(**FLAGS | flags), sizes, 8)
                 self.assertEqual([sum(sizes[:2] + blanks[:2]), sum(sizes[2:] + blanks[2:])], updates)
 
     def test_plain_groups_get_no_padding(self) -> None:
-        self.assertEqual(missing(SimpleNamespace(**FLAGS), [1] * 4), [0] * 4)
+        self.assertEqual(missing(SimpleNamespace(**FLAGS), [1] * 4, 8), [0] * 4)
 
     def test_the_logged_reward_is_a_mean_over_rollouts(self) -> None:
         rollouts = [(0, 1.0), (0, 1.0), (0, 1.0), (1, 0.0)]

@@ -1,4 +1,4 @@
-"""The versions of rows under slime and miles. checkouts_slime_async.py checks them with slime's own scripts."""
+"""The versions of rows under slime and miles. checkouts_*_async.py check them with the trainers' own scripts."""
 
 import itertools
 import unittest
@@ -36,7 +36,7 @@ class VersionsTest(unittest.TestCase):
         }
         for values in itertools.product(*choices.values()):
             training = dict(zip(choices, values))
-            versions, seen = Versions(training["interval"]), {}
+            versions, seen = Versions(training["interval"], training["start"]), {}
             with self.subTest(**training):
                 for method, number, updates, steps in calls(**training):
                     self.assertEqual(getattr(versions, method)(number, str(updates)), steps, (method, number))
@@ -45,15 +45,15 @@ class VersionsTest(unittest.TestCase):
                     self.assertEqual(since, {older: updates - then for older, then in seen.items()})
 
     def test_evaluations_of_a_training_whose_rounds_another_function_generates(self):
-        versions = Versions(1)
+        versions = Versions(1, 0)
         found = [versions.of_evaluation(number, label) for number, label in [(0, "1"), (4, "6"), (9, "11")]]
         self.assertEqual(found, [0, 5, 10])
 
     def test_engines_that_have_got_no_weights_have_those_of_step_0(self):
-        versions = Versions(1)
+        versions = Versions(1, 7)
         found = [versions.of_round(number, label) for number, label in [(7, "default"), (8, "default"), (9, "1")]]
         self.assertEqual(found, [0, 0, 8])
-        never = Versions(None)
+        never = Versions(None, 0)
         self.assertEqual([never.of_round(number, "default") for number in range(4)], [0] * 4)
 
     def test_labels_that_contradict_the_scripts_are_refused(self):
@@ -62,7 +62,7 @@ class VersionsTest(unittest.TestCase):
             (["1", "2", "2"], "should have got the weights of step 2"),
             (["1", "1", "default"], "have lost the trainer's weights"),
         ]:
-            versions = Versions(1)
+            versions = Versions(1, 0)
             versions.of_round(0, labels[0])
             versions.of_round(1, labels[1])
             with self.subTest(labels), self.assertRaisesRegex(JobError, message):
@@ -78,7 +78,7 @@ class EnginesTest(unittest.TestCase):
         return self.enterContext(Answers(None)).url
 
     def test_only_engines_with_the_last_update_sample(self):
-        updated = [self.engine("4"), self.engine("4~ABCDEFGHIJKL~trained"), self.engine("4", "/get_model_info")]
+        updated = [self.engine("4"), self.engine("4~ABCDEFGHIJKL~trained")]
         others = [self.engine("default"), self.engine("default~ABCDEFGHIJKL"), self.dead()]
         self.assertEqual(engines.updated(others + updated), (updated, "4"))
         self.assertEqual(engines.updated(others), (others[:2], "default"))

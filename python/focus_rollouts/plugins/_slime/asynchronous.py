@@ -1,7 +1,7 @@
 """The fully asynchronous mode, in which groups outlive the call of the rollout function.
 
-The trainer updates its engines only between two calls. So the job plays during a call, and is paused at all other
-times. train_async.py makes the call for the next round while it trains.
+The trainer updates its engines only between two calls. miles' train_async.py makes the call for the next round while it
+trains, so the job plays only during calls. slime makes no such call, so the job plays on until slime asks for a pause.
 
 A prompt from the data source is open, then finished, and then leaves in exactly one way: it is trained, or it has
 failed, or it is too stale, or DAPO's filter drops it.
@@ -14,7 +14,7 @@ import contextlib
 import functools
 import itertools
 import queue
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from .._jobfile import refuse
@@ -28,7 +28,7 @@ from .versions import Versions
 
 # The call looks for an error of the stream this often while it waits for groups.
 CHECK_SECONDS = 0.1
-# A failed prompt goes back to the data source at most this often. A broken task would otherwise hold a place for ever,
+# A failed prompt is played again at most this often. A broken task would otherwise hold a place for ever,
 # and in the end such tasks would hold all places.
 MAX_RETRIES = 3
 
@@ -51,25 +51,35 @@ class Asynchronous:
         self._stream: Stream | None = None
         self._keys: Mapping[str, object] = {}
         self._tickets = itertools.count()
+        self._again: collections.deque[list[TheirSample]] = collections.deque()  # the prompts that wait for a retry
         # The prompts that have not left yet, by their tickets. The groups of some already wait in `_finished`.
         self._prompts: dict[int, list[TheirSample]] = {}
         self._unsent: list[int] = []  # the tickets that the present stream has not got yet
         self._failures: collections.Counter[int] = collections.Counter()  # by the index of a prompt's first place
         self._finished: queue.SimpleQueue[_Finished] = queue.SimpleQueue()
 
-    @contextlib.contextmanager
-    def playing(self, keys: Mapping[str, object], version: int) -> Iterator[None]:
-        """Lets the job play during the block, on the engines that `keys` name."""
+    def play(self, keys: Mapping[str, object], version: int) -> None:
+        """Lets the job play until `pause`, on the engines that `keys` name."""
         if self._stream and keys != self._keys:
             self._end_stream()
         self._keys = keys
         if not self._stream:
             self._stream = Stream(self._player, lambda: self._keys)
         self._stream.release(version)
-        try:
-            yield
-        finally:
+
+    def pause(self) -> None:
+        """Returns when no engine has a request of the job."""
+        if self._stream:
             self._stream.hold(lambda: None)  # SGLang has a route for aborts, which the job uses itself
+
+    def begin_ahead(self, source: DataSource, limits: Limits) -> None:
+        """Begins new prompts, unless the next round has its groups already. The job must be playing."""
+        if self._finished.qsize() < self._trainer.args.rollout_batch_size:
+            self._begin(source, limits.open_groups - len(self._prompts))
+
+    def close(self) -> None:
+        if self._stream:
+            self._stream.close()
 
     def take(self, number: int, source: DataSource, limits: Limits) -> tuple[list[Played], dict[str, float]]:
         """Returns the groups of a round in the order of their prompts, and their metrics. The job must be playing."""
@@ -80,12 +90,12 @@ class Asynchronous:
         while len(trained) < self._trainer.args.rollout_batch_size:
             group = self._next(source, limits)
             if self._has_failed(group.played):
-                self._retry_failed(group, source, limits)
+                self._retry_failed(group, limits)
             elif not passes_filter(group.played, self._trainer.least_spread()):
                 filtered.append(group)
             elif self._is_stale(group, limits):
                 stale.append(group)
-                _retry(group, source, limits)
+                self._retry(group, limits)
             else:
                 trained.append(group)
         trained.sort(key=lambda group: group.played.places[0].index)
@@ -93,11 +103,16 @@ class Asynchronous:
         metrics = self._stream.step_metrics(_figures(trained), _figures(stale), _figures(filtered), number)
         return [group.played for group in trained], metrics
 
-    def _retry_failed(self, group: _Finished, source: DataSource, limits: Limits) -> None:
+    def _retry_failed(self, group: _Finished, limits: Limits) -> None:
         prompt = group.played.places[0].index
         self._failures[prompt] += 1
         if self._failures[prompt] <= MAX_RETRIES:
-            _retry(group, source, limits)
+            self._retry(group, limits)
+
+    def _retry(self, group: _Finished, limits: Limits) -> None:
+        """Plays the prompt of an untrained group again, if the trainer wants that."""
+        if limits.retries:
+            self._again.append(group.played.places)
 
     def _has_failed(self, group: Played) -> bool:
         return len(group.rollouts) < max(1, self._trainer.least_rollouts())
@@ -122,7 +137,7 @@ class Asynchronous:
         assert self._stream
         for _ in range(count):
             # slime's data source loses its place if one call asks for more prompts than the dataset has.
-            for places in source.get_samples(1):
+            for places in [self._again.popleft()] if self._again else source.get_samples(1):
                 ticket = next(self._tickets)
                 self._prompts[ticket] = places
                 self._unsent.append(ticket)
@@ -152,9 +167,3 @@ class Asynchronous:
 
 def _figures(groups: list[_Finished]) -> list[str]:
     return [group.figures for group in groups]
-
-
-def _retry(group: _Finished, source: DataSource, limits: Limits) -> None:
-    """Gives the prompt of an untrained group back to the data source, if the trainer wants that."""
-    if limits.retries:
-        source.add_samples([group.played.places])

@@ -25,7 +25,7 @@ def follow(args: Namespace, file: JobFile) -> dict[str, object]:
     if not has_critic(args):
         no_effect = f"--lambd would have no effect without a critic: remove it, or set {SETTING}"
         return file.without_critic(f"set {SETTING}") | {no_effect: args.lambd not in (None, 1)}
-    filters = (args.dynamic_sampling_filter_path or "").endswith(".check_reward_nonzero_std")
+    filters = "reward_nonzero_std" in (args.dynamic_sampling_filter_path or "")
     return file.follow_critic(SETTING) | {
         "with --kl-coef, a sequence would miss the KL of its rollout's later ones: use --use-kl-loss": args.kl_coef,
         "a critic also learns from groups with equal rewards: remove --dynamic-sampling-filter-path": filters,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import http.client
 import json
-import urllib.error
 import urllib.request
 from argparse import Namespace
 from collections.abc import Sequence
@@ -34,7 +33,7 @@ def get(url: str) -> Any:
 
 
 def behind_router(trainer: str, args: Namespace) -> list[str]:
-    """Returns the engines that SGLang's router lists. The list changes when the trainer replaces a dead engine."""
+    """Returns the engines that the trainer's router lists. The list changes when the trainer replaces a dead engine."""
     workers = get(f"http://{args.sglang_router_ip}:{args.sglang_router_port}/workers")["workers"]
     decodes_apart = any(worker.get("worker_type") == "decode" for worker in workers)
     refuse(trainer, {"focus calls the engines itself: do not separate prefill from decode": decodes_apart})
@@ -66,13 +65,9 @@ def _without_rank(url: str) -> str:
 
 def _label(url: str) -> str | None:
     """Returns the label of an engine's weights, or None if it does not answer."""
-    for route in ("/model_info", "/get_model_info"):  # older releases of SGLang have only the second
-        try:
-            label = get(url + route)["weight_version"]
-        except (urllib.error.HTTPError, KeyError):
-            continue
-        except (OSError, http.client.HTTPException):
-            return None
-        # A job adds "~" and a mark to the label, by which it notices a restart of the engine.
-        return str(label).partition("~")[0]
-    return None
+    try:
+        label = get(f"{url}/model_info")["weight_version"]
+    except (OSError, http.client.HTTPException, KeyError):
+        return None
+    # A job adds "~" and a mark to the label, by which it notices a restart of the engine.
+    return str(label).partition("~")[0]

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import threading
 import urllib.parse
-from argparse import Namespace
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from ...credit import CreditWarning
@@ -19,45 +19,56 @@ from .._settings import warn_of_unknown
 from . import engines, tasks
 from .asynchronous import Asynchronous
 from .engines import Engines
-from .rules import SPELLING, for_rewards, reads_logprobs, sampling, staleness_warnings
+from .rules import SPELLING, for_rewards, sampling, staleness_warnings
 from .samples import Converter, Played, passes_filter
 from .trainer import DataSource, Trainer
 from .versions import Versions
 
-# The running jobs are kept in this global, because the hook is a plain function and the trainer pickles its arguments.
-started: dict[int, Rounds] = {}
+# The jobs of this process are kept in a global, because the trainer makes its hooks itself and pickles their arguments.
+started: dict[object, Rounds] = {}
 
 
-def rounds_of(args: Namespace, kind: type[Trainer]) -> Rounds:
-    if id(args) not in started:
-        started[id(args)] = Rounds(kind(args))
-    return started[id(args)]
+def rounds_of(training: object, make: Callable[[], Rounds]) -> Rounds:
+    """Returns the rounds of the training with this key. A process that outlives a training ends the jobs of that one."""
+    if training not in started:
+        close_all()
+        started[training] = make()
+    return started[training]
+
+
+def close_all() -> None:
+    while started:
+        started.popitem()[1].close()
 
 
 class Rounds:
-    """The jobs of one training. Each public method returns what the trainer expects from its rollout function."""
+    """The jobs of one training. A method that generates returns what the trainer expects from its rollout function.
 
-    def __init__(self, trainer: Trainer) -> None:
+    start: the steps of the engines' weights at the first call.
+    """
+
+    def __init__(self, trainer: Trainer, start: int) -> None:
         args = trainer.args
         job = getattr(args, "focus_job", None)
         refuse(trainer.name, {"name the job: write `focus_job: FILE` into the file of --custom-config-path": not job})
         program = getattr(args, "focus_program", None)
         self.trainer = trainer
         self.args = args
-        self.file = JobFile(args.focus_job, getattr(args, "focus_set", ()), program)
+        self.file = JobFile(args.focus_job, getattr(args, "focus_set", None) or (), program)
         refuse(trainer.name, trainer.follow(self.file))
         out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
         self.player = Player(self.file, out, program, getattr(args, "focus_workers", None))
-        self.player.reads_logprobs = reads_logprobs(args)
+        self.player.reads_logprobs = trainer.reads_logprobs()
         given = self.file.training(sampling(args)) | template_keys(args.apply_chat_template_kwargs)
         warn_of_replaced(self.player.warn, self.file, given, SPELLING)
         warn_of_unknown(self.player.warn, self.file, trainer.releases)
         # The facts for rewards are read only once, because a change of them would restart the job.
         self._told = for_rewards(args)
         self._converter = Converter(trainer, self.file)
-        self._versions = Versions(trainer.update_interval())
+        self._versions = Versions(trainer.update_interval(), start)
         self._asynchronous: Asynchronous | None = None
         self._has_trained = False
+        self._last_round: tuple[dict[str, Any], int, Engines] | None = None  # the result of `_begin_round`
         # miles can ask for an evaluation while a round runs. It updates no weights until both have ended.
         self._one_call = threading.Lock()
 
@@ -69,7 +80,7 @@ class Rounds:
         with self._one_call:
             keys, version, _ = self._begin_round(number)
             if version < number and self.trainer.update_interval():
-                self._warn_of_staleness(is_one_version=True)
+                self._warn_of_staleness(is_corrected=self.player.reads_logprobs or self.trainer.keeps_old_weights())
             if version < number and not self._has_trained:
                 # A new job takes the saved state of the steps before its first version.
                 self.player.job("train", keys, number)
@@ -79,19 +90,52 @@ class Rounds:
             metrics |= {name: value + number - version for name, value in metrics.items() if "/staleness/" in name}
             return self._output(kept, metrics)
 
-    def train_fully_async(self, number: int, source: DataSource) -> Any:
-        """Makes a round of the groups that end first. The others go on in the next call."""
+    def train_fully_async(self, number: int, source: DataSource, *, plays_on: bool = False) -> Any:
+        """Makes a round of the groups that end first. The others go on in the next call.
+
+        plays_on: lets them also go on after this call. The trainer must then call `pause` before it touches its engines.
+        """
         with self._one_call:
             if not self._asynchronous:
                 self._asynchronous = Asynchronous(self.trainer, self.player, self._versions)
-                self._warn_of_staleness(is_one_version=False)
-            keys, version, found = self._begin_round(number)
-            with self._asynchronous.playing(keys, version):
-                kept, metrics = self._asynchronous.take(number, source, self.trainer.limits(len(found.urls)))
-                return self._output(kept, metrics | {f"focus/{HAND_OVER}": 0.0})
+                self._warn_of_staleness(is_corrected=self.player.reads_logprobs)
+            self._asynchronous.pause()
+            keys, version, found = self._last_round = self._begin_round(number)
+            limits = self.trainer.limits(len(found.urls))
+            self._asynchronous.play(keys, version)
+            with contextlib.ExitStack() as at_the_end:
+                at_the_end.callback(self._asynchronous.pause)
+                kept, metrics = self._asynchronous.take(number, source, limits)
+                output = self._output(kept, metrics | {f"focus/{HAND_OVER}": 0.0})
+                if plays_on:
+                    self._asynchronous.begin_ahead(source, limits)
+                    at_the_end.pop_all()
+            return output
+
+    def pause(self) -> None:
+        """Returns when no engine has a request of the training's job."""
+        with self._one_call:
+            if self._asynchronous:
+                self._asynchronous.pause()
+
+    def play_on(self) -> None:
+        """Ends a pause, if the engines still have the weights of the last round. Otherwise the next round ends it."""
+        with self._one_call:
+            if not self._asynchronous or not self._last_round:
+                return
+            keys, version, found = self._last_round
+            if engines.updated(self.trainer.engine_urls()) == found:
+                self._tell(None)
+                self._asynchronous.play(keys, version)
+
+    def close(self) -> None:
+        if self._asynchronous:
+            self._asynchronous.close()
+        self.player.close()
 
     def evaluate(self, number: int) -> Any:
-        """Generates the datasets of an evaluation. The training's job stays paused, and keeps its open groups."""
+        """Generates the datasets of an evaluation. The training's job is paused, and keeps its open groups."""
+        self.pause()
         with self._one_call:
             found = engines.updated(self.trainer.engine_urls())
             version = self._versions.of_evaluation(number, found.label)
@@ -108,9 +152,8 @@ class Rounds:
         found = engines.updated(self.trainer.engine_urls())
         version = self._versions.of_round(number, found.label)
         self._tell(None)
-        policy = self.file.served(
-            found.urls, args.hf_checkpoint, args.apply_chat_template_kwargs, args.rollout_max_context_len
-        )
+        longest = self.trainer.longest(is_evaluation=False)
+        policy = self.file.served(found.urls, args.hf_checkpoint, args.apply_chat_template_kwargs, longest)
         return policy | self.file.training(sampling(args)), version, found
 
     def _play_round(
@@ -153,7 +196,7 @@ class Rounds:
             dataset.top_k,
         )
         variables = getattr(dataset, "apply_chat_template_kwargs", None) or args.apply_chat_template_kwargs
-        policy = self.file.served(found.urls, args.hf_checkpoint, variables, args.eval_max_context_len)
+        policy = self.file.served(found.urls, args.hf_checkpoint, variables, self.trainer.longest(is_evaluation=True))
         self._tell(getattr(dataset, "skip_special_tokens", None))
         name = f"eval-{urllib.parse.quote_plus(dataset.name)}"
         job = self.player.job(name, policy | self.file.evaluation(how), version)
@@ -177,6 +220,6 @@ class Rounds:
             "skip_special_tokens": self.args.rollout_skip_special_tokens if skips is None else skips
         }
 
-    def _warn_of_staleness(self, *, is_one_version: bool) -> None:
-        for code, text in staleness_warnings(self.trainer.name, self.args, self.file, is_one_version=is_one_version):
+    def _warn_of_staleness(self, *, is_corrected: bool) -> None:
+        for code, text in staleness_warnings(self.trainer.name, self.args, self.file, is_corrected=is_corrected):
             self.player.warn(code, text, CreditWarning)

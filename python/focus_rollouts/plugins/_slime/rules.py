@@ -26,6 +26,26 @@ SPELLING = Spelling(
     template="--apply-chat-template-kwargs",
 )
 
+# The fields of `args` that the plug-in reads under both trainers.
+READ = """
+    advantage_estimator apply_chat_template_kwargs custom_reward_post_process_path debug_rollout_only
+    dynamic_sampling_filter_path eval_datasets global_batch_size grpo_std_normalization
+    hf_checkpoint kl_coef lambd micro_batch_size multimodal_keys n_samples_per_prompt num_rollout opd_type
+    over_sampling_batch_size rollout_batch_size rollout_max_response_len
+    rollout_skip_special_tokens rollout_temperature rollout_top_k rollout_top_p save sglang_router_ip
+    sglang_router_port use_dynamic_batch_size use_opsm use_rollout_logprobs use_rollout_routing_replay use_tis
+"""
+# The fields of the trainer's `Sample` and `EvalDatasetConfig` that the plug-in reads or fills under both trainers.
+OF_A_SAMPLE = """
+    index prompt label metadata tokens response_length loss_mask reward status Status.COMPLETED Status.TRUNCATED
+    rollout_id rollout_log_probs rollout_routed_experts rollout_topk_token_ids rollout_topk_log_probs
+    teacher_log_probs multimodal_train_inputs
+"""
+OF_AN_EVALUATION = """
+    name path input_key label_key tool_key metadata_key inject_metadata n_samples_per_eval_prompt max_response_len
+    temperature top_p top_k
+"""
+
 LIMITS = [
     Only("rm_type custom_rm_path reward_key eval_reward_key group_rm rm_url log_reward_category", TO_REWARD),
     Only(
@@ -109,19 +129,14 @@ def shared_problems(trainer: str, args: Namespace, file: JobFile) -> dict[str, o
     }
 
 
-def reads_logprobs(args: Namespace) -> bool:
-    """Says whether the loss reads the logprobs of the engines."""
-    return bool(args.use_tis or args.use_rollout_logprobs)
-
-
 def staleness_warnings(
-    trainer: str, args: Namespace, file: JobFile, *, is_one_version: bool
+    trainer: str, args: Namespace, file: JobFile, *, is_corrected: bool
 ) -> Iterator[tuple[str, str]]:
     """Yields a code and a text if the loss does not correct for older weights token by token.
 
-    is_one_version: says that the same weights sample a whole round. --keep-old-actor keeps only one older version.
+    is_corrected: says that the loss knows which probabilities the tokens were sampled with.
     """
-    if not reads_logprobs(args) and not (is_one_version and args.keep_old_actor):
+    if not is_corrected:
         yield (
             "staleness-uncorrected",
             f"{trainer} trains the tokens of older weights as if the present ones had sampled them: add --use-tis",

@@ -82,7 +82,8 @@ class Converter:
             sample = with_a_picture(sample, shown)
         pixels = _pixels.for_slime(self._processor, sample.shown) if sample.pictures else {}
         taught = _teacher.for_slime(sample.teacher, len(sample.response)) if all(self._file.teachers) else {}
-        return self._filled(place, sample, **taught, **pixels)
+        sampled_from = self._trainer.distribution(sample, self._file.top_logprobs)
+        return self._filled(place, sample, **taught, **pixels, **sampled_from)
 
     @functools.cached_property
     def _processor(self) -> Any:
@@ -103,6 +104,6 @@ class Converter:
             status=place.Status.TRUNCATED if sample.truncated else place.Status.COMPLETED,
             rollout_id=place.index,
             metadata=place.metadata | {"focus_advantage": advantage, "focus_return": sample.target},
-            **for_slime(sample.experts, sample.kept),
+            **for_slime(sample.experts, None),
             **more,
         )

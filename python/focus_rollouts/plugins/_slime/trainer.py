@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, NamedTuple, Protocol
 
 from .._jobfile import JobFile
-from .._releases import Library
+from .._releases import Library, Names, require
 from .._samples import Sample
-from . import engines, updates
+from . import engines
 
 # The trainer's class `Sample`. Its data source gives one for each rollout of a prompt, which is that rollout's place.
 TheirSample = Any
@@ -18,8 +18,6 @@ TheirSample = Any
 
 class DataSource(Protocol):
     def get_samples(self, num_samples: int) -> list[list[TheirSample]]: ...
-
-    def add_samples(self, samples: list[list[TheirSample]]) -> None: ...
 
 
 class Imported(NamedTuple):
@@ -38,7 +36,7 @@ class Limits(NamedTuple):
 
     open_groups: the number of groups that play at the same time.
     staleness: the most updates of the engines since a group's oldest token. None means no limit.
-    retries: says that the prompt of a stale or failed group goes back to the data source.
+    retries: says that the prompt of a stale or failed group is played again.
     """
 
     open_groups: int
@@ -47,14 +45,20 @@ class Limits(NamedTuple):
 
 
 class Trainer(abc.ABC):
-    """Describes one trainer with its settings `args`. The methods that have a body say what slime does."""
+    """Describes one trainer with its settings `args`. The methods with a body say what most trainers do."""
 
     name: ClassVar[str]
     releases: ClassVar[Sequence[Library]]
     imported: ClassVar[Imported]
 
-    def __init__(self, args: Namespace) -> None:
+    def __init__(self, args: Namespace, defaults: Mapping[str, object]) -> None:
+        """defaults: those of the trainer's own flags, from its parser."""
         self.args = args
+        self.defaults = defaults
+
+    @abc.abstractmethod
+    def uses(self) -> Sequence[Names]:
+        """Returns the hooks, flags and fields of the trainer that the plug-in uses."""
 
     @abc.abstractmethod
     def follow(self, file: JobFile) -> dict[str, object]:
@@ -63,15 +67,37 @@ class Trainer(abc.ABC):
     @abc.abstractmethod
     def limits(self, engine_count: int) -> Limits: ...
 
+    @abc.abstractmethod
+    def reads_logprobs(self) -> bool:
+        """Says whether the loss reads the logprobs of the engines."""
+
+    @abc.abstractmethod
+    def distribution(self, sample: Sample, width: int) -> dict[str, Any]:
+        """Returns the fields of the trainer's sample for the sampling mask and for `width` top logprobs."""
+
+    @abc.abstractmethod
+    def missing(self, rollouts: Sequence[Sequence[Sample]]) -> list[int]:
+        """Returns the number of blank sequences to add to each rollout of a batch."""
+
+    @abc.abstractmethod
+    def longest(self, *, is_evaluation: bool) -> int | None:
+        """Returns the most tokens of a sequence, or None if only the engines limit them."""
+
+    def require(self, *subclasses: type) -> None:
+        """Raises an ImportError that names all that the plug-in uses and the installed trainer lacks."""
+        require(self.releases, *self.uses(), *subclasses)
+
+    def keeps_old_weights(self) -> bool:
+        """Says whether the trainer computes the old logprobs with the one version that has sampled a round."""
+        return False
+
     def engine_urls(self) -> list[str]:
         """Returns the engines behind the router. Each call of the rollout function asks once, while the jobs are paused."""
         return engines.behind_router(self.name, self.args)
 
     def update_interval(self) -> int | None:
-        """Returns the steps between two updates of the engines in train_async.py, or None if they get no updates."""
-        if self.args.debug_rollout_only:
-            return None
-        return 1 if getattr(self.args, "release_train", False) else int(self.args.update_weights_interval)
+        """Returns the steps between two updates of the engines, or None if they get no updates."""
+        return None if self.args.debug_rollout_only else 1
 
     def least_spread(self) -> float | None:
         """Returns the deviation of rewards that a group must exceed to be trained, or None without DAPO's filter."""
@@ -80,10 +106,6 @@ class Trainer(abc.ABC):
     def least_rollouts(self) -> int:
         """Returns how many rollouts of a group must have a reward. Another prompt replaces a group with fewer."""
         return 0
-
-    def missing(self, rollouts: Sequence[Sequence[Sample]]) -> list[int]:
-        """Returns the number of blank sequences to add to each rollout of a batch."""
-        return updates.missing(self.args, [len(rows) for rows in rollouts])
 
     def group(self, rollouts: list[list[TheirSample]]) -> list[Any]:
         """Returns a group in the trainer's shape, from the samples of each of its rollouts."""

@@ -8,28 +8,30 @@ from collections.abc import Sequence
 from typing import Any
 
 
-def missing(args: Namespace, sizes: Sequence[int]) -> list[int]:
-    """Returns the number of blank sequences to add to each rollout. `sizes` has the number of sequences of each
-    rollout.
+def missing(args: Namespace, sizes: Sequence[int], gpus: int) -> list[int]:
+    """Returns the number of blank sequences to add to each rollout.
 
     slime needs equally many micro-batches on all ranks. If the sequences are too long to share a micro-batch, slime
     cannot make the numbers equal by itself.
+
+    sizes: the number of sequences of each rollout.
+    gpus: the number of the actor's GPUs.
     """
     blanks = [0] * len(sizes)
     if max(sizes) == 1 or args.debug_rollout_only:
         return blanks
     for start in range(0, len(sizes), args.global_batch_size):
-        blanks[start] = -sum(sizes[start : start + args.global_batch_size]) % _unit(args)
+        blanks[start] = -sum(sizes[start : start + args.global_batch_size]) % _unit(args, gpus)
     return blanks
 
 
-def _unit(args: Namespace) -> int:
+def _unit(args: Namespace, gpus: int) -> int:
     """Returns a number of sequences whose multiples slime can schedule, whatever their lengths are."""
 
     def size(name: str) -> int:
         return getattr(args, name, None) or 1  # Megatron's flags differ between its versions
 
-    unit: int = args.actor_num_nodes * args.actor_num_gpus_per_node
+    unit = gpus
     stages = size("pipeline_model_parallel_size")
     # The file of --megatron-config-path can give the actor other parallel sizes. The unit then stays the number of
     # GPUs, which all of those sizes divide.

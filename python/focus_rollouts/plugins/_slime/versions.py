@@ -1,9 +1,9 @@
 """Tells from the engines' label how many steps their weights have been trained.
 
-The number of a round does not tell that. train.py generates round n with the weights after n steps, and
+The number of a round does not tell that. train.py generates round n with the weights after n steps, and miles'
 train_async.py with older ones, and the rollout function cannot see which script runs. The label does not tell it
-either: it counts the updates of one process. But both scripts update the engines at most once between two calls of
-the rollout function, and never during a call. So a new label means one update.
+either: it counts the updates. But both scripts update the engines at most once between two calls of the rollout
+function, and never during a call. So a new label means one update.
 
 A round in which only a critic trains counts as a step, as it does in the trainer's checkpoints.
 """
@@ -15,23 +15,25 @@ from .engines import UNLABELLED
 
 
 class Versions:
-    """interval: the steps between two updates in train_async.py, or None if the engines get no updates.
+    """The versions of one process of the trainer.
 
-    train.py updates the engines after each step, whatever the interval is.
+    interval: the steps between two updates in train_async.py, or None if the engines get no updates. train.py updates
+    the engines after each step, whatever the interval is.
+    start: the steps of the engines' weights at the first call.
     """
 
-    def __init__(self, interval: int | None) -> None:
+    def __init__(self, interval: int | None, start: int) -> None:
         self._interval = interval
         self._label: str | None = None
         # The trainer's finished steps at its start, and at each update since then.
-        self._updates: list[int] = []
+        self._updates = [start]
         self._is_synchronous = False  # True once a round has shown that train.py runs
 
     def of_round(self, number: int, label: str) -> int:
         """Returns the version of the weights that sample a round of training."""
         # train_async.py begins a round before it trains the one before.
         at_least = number if self._is_synchronous else self._last_update_until(number - 1)
-        version = self._read(number, label, at_least, at_most=number)
+        version = self._read(label, at_least, at_most=number)
         if self._updates[-1] < at_least:
             raise JobError(
                 f"the engines should have got the weights of step {at_least}, but their label is still {label!r}, "
@@ -42,16 +44,14 @@ class Versions:
 
     def of_evaluation(self, number: int, label: str) -> int:
         """Returns the version of the weights in the evaluation after a round, or in the one before the first round."""
-        return self._read(number, label, self._last_update_until(number + 1), at_most=number + 1)
+        return self._read(label, self._last_update_until(number + 1), at_most=number + 1)
 
     def updates_since(self, version: int) -> int:
         """Counts the updates that the engines have got since they had this version."""
         return sum(steps > version for steps in self._updates[1:])
 
-    def _read(self, number: int, label: str, at_least: int, at_most: int) -> int:
-        if self._label is None:  # a process begins with the round that follows its checkpoint
-            self._updates.append(number)
-        elif label != self._label:
+    def _read(self, label: str, at_least: int, at_most: int) -> int:
+        if self._label not in (None, label):
             if label == UNLABELLED:
                 raise JobError("all engines have restarted since the last update, and have lost the trainer's weights")
             self._updates.append(max(at_least, min(self._next_update(), at_most)))
