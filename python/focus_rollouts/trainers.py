@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from ._models import _pixels
 from ._protocol._large import stored_info
 from ._protocol._warnings import warn
-from ._rows import _gae, _pictures, _replay, _teacher
+from ._rows import _gae, _pictures, _replay, _teacher, _top
 from ._rows._group import Sequences, listed, viewed
 from ._rows._pictures import refuse_pictures
 from .credit import _comparable_reward, _refuse_unless_named, _checked_reward, _lone_survivor
@@ -229,7 +229,11 @@ def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
     if experts[0] is not None:
         fields["rollout_expert_indices"] = [_replay.skyrl_experts(one) for one in experts]
     if kept[0] is not None:
-        fields["rollout_sample_support"] = _replay.skyrl_supports(kept, rows[0]["top_k"] or 0)
+        top_k = rows[0]["top_k"] or 0
+        tops = [_top.of_response(row) for row in rows]
+        # Fewer top logprobs than top_k do not cover a mask. SkyRL then refuses score centering itself.
+        covers = top_k > 0 and all(top and top.ids.shape[1] >= top_k for top in tops)
+        fields["rollout_sample_support"] = _replay.skyrl_supports(kept, top_k, tops if covers else [None] * len(rows))
     return fields
 
 

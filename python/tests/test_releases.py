@@ -51,7 +51,7 @@ class RequireTest(unittest.TestCase):
         settings = argparse.Namespace(model={"path": None})
         got = self.lacks(
             _releases.Names("json.decoder", ["JSONDecoder.decode(s)", "JSONDecoder.decode(text)", "Gone.decode"]),
-            _releases.Names(Theirs, ["tokens", "step(batch, last)", "masks"]),
+            _releases.Names(Theirs, "tokens step(batch, last) masks"),
             _releases.Names(settings, ["model.path", "model.name", "seed"]),
             _releases.Names("json.gone", ["f"]),
         )
@@ -136,6 +136,18 @@ class ReleasesTest(unittest.TestCase):
             major, minor = library.newest
             pins = (REPOSITORY / "examples/train/requirements.txt").read_text()
             self.assertIn(f"{library.name}=={major}.{minor}.", pins)
+
+    def test_the_manual_names_the_releases_that_ci_runs(self):
+        manual = (REPOSITORY / "docs/reference/trainers.md").read_text()
+        files = {
+            "TRL": ("trl|transformers", "examples/train/requirements.txt", ".ci/pins/vllm.txt"),
+            "verl": ("verl", ".ci/pins/trainer-sources.txt", ".ci/pins/verl-newest.txt"),
+            "SkyRL": ("skyrl", ".ci/pins/trainer-sources.txt"),
+        }
+        for trainer, (packages, *names) in files.items():
+            pins = "".join((REPOSITORY / name).read_text() for name in names)
+            [tested] = re.findall(rf"(?m)^\| {trainer} \| `pip install.*\| (.*) \|$", manual)
+            self.assertCountEqual(re.findall(r"\d[\d.]+\d", tested), re.findall(rf"(?m)^(?:{packages})==(\S+)", pins))
 
     def test_ci_has_the_oldest_pyarrow(self):
         [major] = re.findall(r"(?m)^pyarrow==(\d+)\.0\.0$", (REPOSITORY / ".ci/pins/pyarrow-oldest.txt").read_text())

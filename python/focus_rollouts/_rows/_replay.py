@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..named import Sets
+from ._top import Top, of_members
 
 
 def for_slime(experts: NDArray[Any] | None, kept: Sets | None) -> dict[str, Any]:
@@ -29,13 +30,20 @@ def skyrl_experts(experts: NDArray[Any]) -> NDArray[Any]:
     return experts if experts.dtype == np.uint8 else experts.astype(np.int16)
 
 
-def skyrl_supports(kept: Sequence[Sets], top_k: int) -> list[Any]:
-    """Returns the sets of each response. SkyRL wants one limit for a batch, and ties can make a set larger than top_k."""
+def skyrl_supports(kept: Sequence[Sets], top_k: int, tops: Sequence[Top | None]) -> list[Any]:
+    """Returns the sets of each response. SkyRL wants one limit for a batch, and ties can make a set larger than top_k.
+
+    tops: The top logprobs of each response, which give each member its logprob, for score centering.
+    """
     from skyrl.backends.skyrl_train.utils.sample_support import CompactSampleSupport
 
     sizes = [np.diff(sets.offsets) for sets in kept]
     longest = max([1, top_k, *(int(one.max(initial=0)) for one in sizes)])
-    return [CompactSampleSupport.from_token_ids(sets.ids, one, top_k=longest) for sets, one in zip(kept, sizes)]
+    logprobs = [None if top is None else of_members(top, sets) for sets, top in zip(kept, tops, strict=True)]
+    return [
+        CompactSampleSupport.from_token_ids(sets.ids, own, top_k=longest, logprobs=of_sets)
+        for sets, own, of_sets in zip(kept, sizes, logprobs)
+    ]
 
 
 def trl_mask(kept: Sets, response: NDArray[np.int32]) -> NDArray[np.int64]:

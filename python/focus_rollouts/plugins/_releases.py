@@ -36,7 +36,8 @@ class Names(NamedTuple):
     """The names that a plug-in uses of one module, class or object of its trainer.
 
     owner: An object, such as the parsed settings, or the dotted name of a module or class.
-    names: Its attributes, fields or keys. "a.b" looks inside `a`, and "f(x, y)" also needs these parameters of `f`.
+    names: Its attributes, fields or keys, as a list or in one text. "a.b" looks inside `a`, unless that is None, as a
+        section of settings may be. "f(x, y)" also needs these parameters of `f`.
     """
 
     owner: object
@@ -96,11 +97,13 @@ def _missing(use: Names) -> Iterator[str]:
             return
     elif inspect.isclass(owner) or inspect.ismodule(owner):
         title = owner.__name__
-    for name in use.names:
+    elif isinstance(owner, dict):
+        title = "config"
+    for name in re.findall(r"[\w.]+(?:\(.*?\))?", use.names) if isinstance(use.names, str) else use.names:
         path, _, parameters = name.partition("(")
         found = owner
         for part in path.split("."):
-            found = _member(found, part)
+            found = None if found is None else _member(found, part)
         if found is _MISSING:
             yield f"{title}.{path}"
         elif parameters:
@@ -111,9 +114,11 @@ def _missing(use: Names) -> Iterator[str]:
 def _member(owner: object, name: str) -> object:
     if isinstance(owner, Mapping) and name in list(owner):
         return owner[name]
+    found = getattr(owner, name, _MISSING)
     # A field without a plain default is no attribute of its class.
-    is_field = isinstance(owner, type) and any(name in inspect.get_annotations(base) for base in owner.__mro__)
-    return getattr(owner, name, None if is_field else _MISSING)
+    if found is _MISSING and isinstance(owner, type):
+        return None if any(name in inspect.get_annotations(base) for base in owner.__mro__) else _MISSING
+    return found
 
 
 def _vanished(subclass: type) -> Iterator[str]:
@@ -125,7 +130,7 @@ def _vanished(subclass: type) -> Iterator[str]:
         if marks[-1]:
             yield f"the method {name}, which {subclass.__name__} overrides"
             continue
-        theirs = _parameters(methods[-1])
+        theirs = _parameters(methods[marks.index(False, marks.index(True))])
         # A method that passes its arguments on does not say which ones it takes.
         if any(one.kind is one.VAR_POSITIONAL for one in theirs.values()):
             continue

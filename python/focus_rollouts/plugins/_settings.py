@@ -61,6 +61,13 @@ class Known:
     harmless: str
     limited: Sequence[Only]
 
+    def followed_names(self, *optional: str) -> list[str]:
+        """Returns the followed settings that the trainer must have, for `_releases.Names`.
+
+        optional: the beginnings of those that only the user adds.
+        """
+        return [name for name in _patterns(self.followed) if "*" not in name and not name.startswith(optional)]
+
     def unknown(self, names: Sequence[str]) -> list[str]:
         """Returns the names of the settings that are neither followed nor harmless nor limited."""
         listed = [

@@ -8,7 +8,7 @@ import functools
 import itertools
 import os
 import sys
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 
 from . import _releases
 
@@ -29,6 +29,7 @@ with _releases.checked(_releases.SKYRL):
     from ._skyrl.asynchronous import GROUP, AwaitedStream, FullyAsynchronous
 
 from .._models import _pixels
+from .._rows import _top
 from .._rows._replay import skyrl_experts, skyrl_supports
 from ..credit import CreditWarning
 from ..job import Path, Settings
@@ -51,6 +52,7 @@ from ._settings import warn_of_unknown
 from ._skyrl import updates as _updates
 from ._skyrl.settings import (
     SPELLING,
+    centers_scores,
     follow,
     reads_logprobs,
     sampling,
@@ -58,6 +60,7 @@ from ._skyrl.settings import (
     staleness_warnings,
     wants_masks,
 )
+from ._skyrl.uses import OF_MODULES, of_settings, of_trainer
 from ._stream import Stream
 from ._updates import count_rollouts
 from ._workers import Workers
@@ -83,6 +86,7 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
     def __init__(
         self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None, workers: Workers | None = None
     ) -> None:
+        _require(cfg)
         file = JobFile(job, set, program)
         refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
@@ -103,6 +107,7 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
             engine.engine_init_kwargs = {**engine.engine_init_kwargs, "return_sampling_mask": True}
         super().__init__(cfg)
 
+    @override
     def run(self) -> None:
         """Trains as SkyRL does. The jobs end with it, so that their runs are complete."""
         try:
@@ -110,15 +115,19 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
         finally:
             self._player.close()
 
+    @override
     def get_generator(self, cfg: Any, tokenizer: Any, inference_engine_client: Any) -> Any:
         """Returns the generator that asks the job. SkyRL calls it with its `cfg`, `tokenizer` and `inference_engine_client`."""
         kind = _AsynchronousGenerator if cfg.trainer.fully_async.enabled else _Generator
         return kind(self._player, cfg, inference_engine_client)
 
+    @override
     def get_trainer(self, **parts: Any) -> Any:
         """Returns SkyRL's trainer with the advantages of the job. SkyRL calls it with the trainer's `parts`."""
         kind = _AsynchronousTrainer if parts["cfg"].trainer.fully_async.enabled else _Trainer
-        return kind(**parts)
+        trainer = kind(**parts)
+        _releases.require(_releases.SKYRL, of_trainer(trainer))
+        return trainer
 
 
 class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
@@ -128,6 +137,7 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         self._step: int | None = None
         self._refills = Refills()
 
+    @override
     async def generate(self, input_batch: GeneratorInput) -> dict[str, Any]:
         return await asyncio.to_thread(self._generate, input_batch)
 
@@ -199,10 +209,16 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         if own.inference_engine.enable_return_routed_experts:
             fields["rollout_expert_indices"] = [skyrl_experts(s.experts) for s in samples if s.experts is not None]
         if wants_masks(self._cfg):
-            fields["rollout_sample_support"] = skyrl_supports(
-                [s.kept for s in samples if s.kept is not None], own.sampling_params.top_k
-            )
+            masked = [(s.kept, self._top_of(s)) for s in samples if s.kept is not None]
+            kept, tops = [sets for sets, _ in masked], [top for _, top in masked]
+            fields["rollout_sample_support"] = skyrl_supports(kept, own.sampling_params.top_k, tops)
         return fields
+
+    def _top_of(self, sample: Sample) -> _top.Top | None:
+        if not centers_scores(self._cfg):
+            return None
+        # SkyRL wants logprobs for all masks or for none. That of a blank sequence has only its one token.
+        return sample.top or _top.Top(sample.response[:, None], sample.logprobs[:, None])
 
     def _keys(self, phase: str) -> dict[str, Any]:
         file, own = self._player.file, self._cfg.generator
@@ -232,6 +248,7 @@ class _AsynchronousGenerator(_Generator):
         super().__init__(player, cfg, client)
         self.groups = AwaitedStream(Stream(player, lambda: self._keys("train")))
 
+    @override
     async def generate(self, input_batch: GeneratorInput) -> dict[str, Any]:
         if input_batch["batch_metadata"].training_phase != "train":
             return await super().generate(input_batch)
@@ -242,10 +259,12 @@ class _AsynchronousGenerator(_Generator):
 class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     dynamic_sampling_state: dict[str, Any] | None
 
+    @override
     async def generate(self, *args: Any, **more: Any) -> Any:
         self._tell_length()
         return await super().generate(*args, **more)
 
+    @override
     async def eval(self, *args: Any, **more: Any) -> Any:
         self._tell_length()
         metrics = await super().eval(*args, **more)
@@ -262,6 +281,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     def _steps_per_epoch(self) -> int:
         return len(self.train_dataloader or ())
 
+    @override
     def handle_dynamic_sampling(
         self, generator_output: dict[str, Any], uids: list[str]
     ) -> tuple[dict[str, Any], list[str], bool]:
@@ -300,6 +320,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
             False,
         )
 
+    @override
     def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> TrainingInputBatch:
         self._focus_advantages = generator_output["focus_advantages"]
         self._focus_parts = _updates.parts_of(generator_output)
@@ -312,8 +333,9 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
             pixels = self._pixels(generator_output)
         return super().convert_to_training_input(generator_output | pixels, uids)
 
+    @override
     def _execute_forward_pass(
-        self, model: str, data: TrainingInputBatch, key: str, mini_batch_boundaries: list[tuple[int, int]] | None
+        self, model: str, data: TrainingInputBatch, /, key: str, mini_batch_boundaries: list[tuple[int, int]] | None
     ) -> torch.Tensor:
         """Returns the old logprobs of each training sequence.
 
@@ -329,6 +351,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         rows += [torch.zeros_like(rows[0])] * (len(data) - len(rows))  # the padding of the batch is in no update
         return torch.nn.utils.rnn.pad_sequence(rows, batch_first=True)
 
+    @override
     def _normalize_advantages(
         self, data: TrainingInputBatch, mini_batch_boundaries: list[tuple[int, int]], *args: Any, **more: Any
     ) -> TrainingInputBatch:
@@ -373,6 +396,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         # SkyRL loads the model with trust_remote_code too.
         return AutoProcessor.from_pretrained(self.cfg.trainer.policy.model.path, trust_remote_code=True)
 
+    @override
     def compute_advantages_and_returns(self, data: TrainingInputBatch) -> TrainingInputBatch:
         # SkyRL's own method is called only for the reward metrics that it logs.
         data = super().compute_advantages_and_returns(data)
@@ -392,6 +416,7 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
 
 
 class _AsynchronousTrainer(_Trainer, FullyAsynchronous):
+    @override
     async def train(self) -> None:
         # The first evaluation would tell it later, and other facts would restart the job while groups play.
         self._tell_length()
@@ -399,6 +424,11 @@ class _AsynchronousTrainer(_Trainer, FullyAsynchronous):
 
     def _steps_per_epoch(self) -> int:
         return int(self.num_steps_per_epoch)  # the data loader counts single prompts
+
+
+def _require(cfg: SkyRLTrainConfig) -> None:
+    subclasses = FocusExp, _AsynchronousGenerator, _Trainer, _AsynchronousTrainer
+    _releases.require(_releases.SKYRL, *subclasses, *OF_MODULES, of_settings(cfg))
 
 
 def _run(cfg: SkyRLTrainConfig, job: str, workers: Workers, variables: dict[str, str]) -> None:
@@ -427,6 +457,7 @@ def main() -> None:
         JobFile(sys.argv[1]),
         SkyRLTrainConfig.from_cli_overrides(["generator.step_wise_trajectories=true", *theirs]),
     )
+    _require(cfg)
     refuse("SkyRL", follow(cfg, file))
     validate_cfg(cfg)
     initialize_ray(cfg)

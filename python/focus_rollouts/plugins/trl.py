@@ -9,7 +9,7 @@ import math
 import os
 import pathlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, override
 
 from . import _releases
 
@@ -57,6 +57,7 @@ from ._trl.settings import (
     parallelism_problems,
     playing_keys,
     reads_logprobs,
+    require_settings,
     scores_several_tasks,
     script_problems,
     uses_local_engine,
@@ -152,6 +153,8 @@ class FocusTrainer(RowsTrainer):
         **more: Any,
     ) -> None:
         args = default_args(model) if args is None else args
+        require_settings(args)
+        _releases.require(_releases.TRL, FocusTrainer)
         more |= {
             "reward_funcs": reward_funcs,
             "eval_dataset": eval_dataset,
@@ -248,6 +251,7 @@ class FocusTrainer(RowsTrainer):
         self._before: dict[str, Any] | None = None
         self._after: dict[str, Any] | None = None
 
+    @override
     def train(self, resume_from_checkpoint: Path | bool | None = None, *args: Any, **more: Any) -> TrainOutput:
         """Trains as TRL does. The jobs end with it, so that their runs are complete.
 

@@ -15,7 +15,7 @@ import functools
 import itertools
 import os
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 
 from . import _releases
 
@@ -32,7 +32,7 @@ with _releases.checked(_releases.VERL):
     from verl.utils.tensordict_utils import list_of_dict_to_tensordict
 
 from .._models import _pixels
-from .._rows import _pictures, _teacher
+from .._rows import _pictures, _teacher, _top
 from ..credit import CreditWarning
 from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
@@ -46,6 +46,7 @@ from ._settings import flat, warn_of_unknown
 from ._stream import Group, Stream
 from ._verl import hooks as _hooks
 from ._verl import updates as _updates
+from ._verl import uses as _uses
 from ._verl.asynchronous import FIGURES, SEQUENCE, Asynchronous
 from ._verl.carried import Carried
 from ._verl.defaults import defaults_of
@@ -63,6 +64,8 @@ from ._verl.settings import (
 
 if TYPE_CHECKING:
     from omegaconf import DictConfig
+
+_releases.require(_releases.VERL, *_uses.OF_MODULES)
 
 _Groups = Sequence[tuple[dict[str, Any], list[list[Sample]]]]  # each prompt, with the sequences of its rollouts
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
@@ -97,6 +100,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
     """
 
     def __init__(self, config: Any, *args: Any, **more: Any) -> None:
+        _releases.require(_releases.VERL, _uses.of_settings(config))
         own = _plain(config, "focus")
         refuse(
             "verl",
@@ -117,6 +121,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         )
         self._routes = settings.get("actor_rollout_ref.rollout.enable_rollout_routing_replay")
         super().__init__(config, *args, **more)
+        _releases.require(_releases.VERL, *_uses.of_manager(self, file))
         self._player = Player(
             file,
             own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"),
@@ -145,6 +150,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         # The width, height and token ids of each image that has been checked.
         self._checked: set[tuple[int, ...]] = set()
 
+    @override
     def generate_sequences(self, prompts: Any) -> None:
         """Returns when the training sequences of all `prompts` are in the queue. verl calls it again within a step to replace groups.
 
@@ -326,6 +332,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         """
         workers, calls, added = self.agent_loop_workers, [], {}
         top_k = self._player.file.teacher_top_k if partition == "train" else None
+        top = self._player.file.top_logprobs if partition == "train" else 0
         for prompt, group in groups:
             for session, rows in enumerate(group):
                 for sample in rows:
@@ -334,6 +341,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                     _output(sample, versions, top_k, **self._experts(sample), **_pictures.for_verl(sample.pictures))
                     for sample in rows
                 ]
+                for output, sample in zip(outputs, rows) if top else ():
+                    _add_top(output, sample.top or _top.unsampled(len(sample.response), top))
                 for output, sample in zip(outputs, rows) if figures else ():
                     output.extra_fields[SEQUENCE] = Carried.of(sample).packed()
                 if figures and session == 0:
@@ -347,13 +356,11 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         if added and partition == "train":
             if not figures:
                 self._note({key: Carried.of(sample) for key, sample in added.items()})
-            tq.kv_batch_put(
-                keys=list(added),
-                partition_id=partition,
-                fields=list_of_dict_to_tensordict([{"uid": key} for key in added]),
-            )
+            fields = [{"uid": key} | ({"num_turns": s.turns} if top else {}) for key, s in added.items()]
+            tq.kv_batch_put(keys=list(added), partition_id=partition, fields=list_of_dict_to_tensordict(fields))
 
 
+_releases.require(_releases.VERL, FocusManager)
 _hooks.install(PPOTrainer, FocusManager)
 _updates.install(PPOTrainer, FocusManager)
 
@@ -388,6 +395,16 @@ def _output(sample: Sample, versions: tuple[int, int], top_k: int | None, **more
         }
         | teacher,
     )
+
+
+def _add_top(output: AgentLoopOutput, top: _top.Top) -> None:
+    """Adds the top logprobs for score centering.
+
+    verl takes them only with one turn, because its own tool loop has none for the tokens of observations. These have
+    an entry for each token, and the loss treats each token alone. `_put` then stores the true number of turns.
+    """
+    output.extra_fields |= _top.for_verl(top)
+    output.num_turns = 1
 
 
 def _metric(name: str | None, sample: Sample, shaped: float) -> dict[str, float]:

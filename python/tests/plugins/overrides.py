@@ -1,4 +1,11 @@
-"""Finds overrides that `_releases.require` cannot check."""
+"""Keeps the plug-ins and their stand-ins to the names that the trainers really have."""
+
+import contextlib
+import dis
+import functools
+import inspect
+from collections.abc import Iterator
+from unittest import mock
 
 from focus_rollouts.plugins import _releases
 
@@ -15,3 +22,28 @@ def unmarked(subclass: type) -> list[str]:
         if callable(function := _releases._function(member)) and not isinstance(function, type)
         if not hasattr(function, "__override__")
     ]
+
+
+@functools.cache
+def names_of(kind: type) -> list[str]:
+    """Returns the attributes of a class, its fields, and the attributes that its methods set."""
+    members = [member for base in kind.__mro__ for member in vars(base).values()]
+    steps = [step for one in members if inspect.isfunction(one) for step in dis.get_instructions(inspect.unwrap(one))]
+    assigned = [step.argval for step in steps if step.opname == "STORE_ATTR"]
+    return [*dir(kind), *getattr(kind, "__dataclass_fields__", ()), *assigned]
+
+
+def like(kind: type, **attributes: object) -> mock.Mock:
+    """Returns a mock that fails if someone reads or sets an attribute which an object of this class lacks."""
+    return mock.Mock(spec_set=names_of(kind), **attributes)
+
+
+@contextlib.contextmanager
+def removed(owner: type, name: str) -> Iterator[None]:
+    """Takes one of its own attributes from a class, as a later release might."""
+    member = vars(owner)[name]
+    delattr(owner, name)
+    try:
+        yield
+    finally:
+        setattr(owner, name, member)

@@ -497,14 +497,10 @@
   source:
     repository: NovaSky-AI/SkyRL
     path: examples/train/search/run_search.sh
-    commit: a9564572eb8e91076be43c1bd5e4615e3de17265
+    commit: 87d1965324200dcfa73f57f1e58de86514f14172
   settings:
     trainer.algorithm:
       advantage_estimator: grpo
-      # SkyRL 0.5 has other defaults for the next three.
-      grpo_norm_by_std: true
-      policy_loss_type: regular
-      loss_reduction: token_mean
       use_kl_loss: true
       kl_loss_coef: 0.001
       off_policy_correction: {tis_ratio_type: token, token_tis_ratio_clip_high: 2.0}
@@ -514,14 +510,14 @@
   moved:
     generator.sampling_params.stop: ["</search>", "</answer>"]
     generator.use_conversation_multi_turn: false
-  job: {credit: grpo, agent: {stop: ["</search>", "</answer>"]}}
+  job: {credit: drgrpo, agent: {stop: ["</search>", "</answer>"]}}
 
 - name: SkyRL's Harbor
   trainer: SkyRL
   source:
     repository: NovaSky-AI/SkyRL
     path: examples/train_integrations/harbor/run_codecontest_fully_async.sh
-    commit: a9564572eb8e91076be43c1bd5e4615e3de17265
+    commit: 87d1965324200dcfa73f57f1e58de86514f14172
   asynchronous: true
   settings:
     trainer.fully_async:
@@ -547,7 +543,7 @@
   source:
     repository: NovaSky-AI/SkyRL
     path: skyrl-agent/examples/run_skyrl/run_skyrl_swe.sh
-    commit: a9564572eb8e91076be43c1bd5e4615e3de17265
+    commit: 87d1965324200dcfa73f57f1e58de86514f14172
   settings:
     trainer.algorithm:
       grpo_norm_by_std: false
@@ -609,3 +605,84 @@
     rllm.compact_filtering.enable: true
     rllm.async_training: {enable: true, mini_batch_size: 16, staleness_threshold: 0.5, partial_rollout: true}
   job: {player: {kind: program, agent: mini-swe-agent}, credit: grpo}
+
+- name: TRL's Wordle
+  trainer: TRL
+  source:
+    repository: huggingface/trl
+    path: examples/grpo_wordle/grpo_wordle.py
+    commit: 171320ec51fdebcd7bf205765246d85cd7cd0567
+  settings:
+    use_vllm: true
+    num_generations: 16
+    per_device_train_batch_size: 8
+    gradient_accumulation_steps: 8
+    max_completion_length: 4096
+    max_tool_calling_iterations: 12
+    mask_truncated_completions: true
+    vllm_importance_sampling_mode: token_truncate
+  job: {}
+
+- name: TRL's Harbor
+  trainer: AsyncGRPOTrainer
+  source:
+    repository: huggingface/trl
+    path: examples/async_grpo_harbor/async_grpo_harbor.py
+    commit: 171320ec51fdebcd7bf205765246d85cd7cd0567
+  settings: {num_generations: 8, max_completion_length: 1024, max_staleness: 4, score_centering: false}
+  job: {}
+  blocked: {text: no plug-in for AsyncGRPOTrainer}
+
+# With score centering
+
+- name: verl's score centering
+  trainer: verl
+  source:
+    repository: verl-project/verl
+    path: examples/rollout_correction/run_qwen3_30b_score_centering_megatron.sh
+    commit: 769b3e600203af5257caad7b7cdb4588b75e4e2e
+  asynchronous: true
+  settings:
+    model_engine: megatron
+    algorithm.rollout_correction:
+      bypass_mode: true
+      loss_type: reinforce
+      rollout_is: token
+      rollout_is_threshold: 2.0
+      score_centering: true
+    data: {train_batch_size: 64, max_prompt_length: 2048, max_response_length: 30720}
+    +actor_rollout_ref.actor.policy_loss.rollout_correction: ${algorithm.rollout_correction}
+    actor_rollout_ref.actor:
+      ppo_mini_batch_size: 64
+      use_dynamic_bsz: true
+      policy_loss.loss_mode: bypass_mode
+      loss_agg_mode: token-mean
+      use_kl_loss: false
+      megatron.router_replay.mode: R3
+    actor_rollout_ref.rollout:
+      name: vllm
+      n: 8
+      calculate_log_probs: true
+      topk_log_probs: 128
+      enable_rollout_routing_replay: true
+    actor_rollout_ref.rollout.val_kwargs: {n: 16, temperature: 1.0, top_p: 0.7}
+    trainer.v1: {trainer_mode: colocate_async, colocate_async.num_warmup_batches: 4, sampler.max_off_policy_threshold: null}
+  moved: {algorithm: {adv_estimator: rloo, lam: 0.95}} # rloo does not read lam
+  job: {credit: rloo}
+
+- name: SkyRL's top-p replay
+  trainer: SkyRL
+  source:
+    repository: NovaSky-AI/SkyRL
+    path: examples/train/top_p_replay/run_qwen35b_top_p_replay_fsdp.sh
+    commit: 87d1965324200dcfa73f57f1e58de86514f14172
+  settings:
+    trainer.algorithm:
+      advantage_estimator: grpo
+      enable_sample_support_replay: true
+      enable_score_centering: true
+      use_kl_loss: false
+    trainer: {train_batch_size: 64, policy_mini_batch_size: 32, max_prompt_length: 512, placement.colocate_all: true}
+    generator: {n_samples_per_prompt: 5, batched: true, inference_engine.enable_return_sample_support_set: true}
+    generator.sampling_params: {max_generate_length: 1024, top_p: 0.95, top_k: 20}
+  job: {credit: drgrpo}

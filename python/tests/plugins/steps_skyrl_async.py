@@ -14,13 +14,17 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import async_contract
+import centered
 import contract
+import numpy
 import off_policy
+import routed
 from async_contract import SECONDS_PER_TOKEN, AsyncContract, Scene
+from focus_rollouts import arrays
 from plugged import MODEL, without
 from skyrl_ranks import ON_THE_CPU, Ranks
 from skyrl_servers import Sender, untied_model
-from test_skyrl_async import ASYNCHRONOUS, GEOMETRIC, GROUPS, Prompts, loading
+from test_skyrl_async import ASYNCHRONOUS, GEOMETRIC, GROUPS, REINFORCE, Prompts, loading
 from test_skyrl_plugin import SCALED, SkyRLTrainerTest
 from transformers import AutoTokenizer
 
@@ -258,3 +262,37 @@ class FullyAsyncTest(Training, AsyncContract):
             numbers = self.trained_numbers()
             for epoch in numbers[:3], numbers[3:]:
                 self.assertCountEqual(itertools.chain(*epoch), range(1, 3 * GROUPS + 1))
+
+
+class CenteringTest(Training):
+    """Only the fake server has sampling masks. It has no weights, so its distribution is always far from the trainer's."""
+
+    def start_server(self):
+        self.model = untied_model(self.dir / "model")
+        flags = "--top-logprobs", "--interruptible", "--slots=999", f"--per-token={SECONDS_PER_TOKEN}s"
+        url = self.enterContext(routed.server(*routed.VLLM, *flags, f"--model={self.model}"))
+        self.server = self.shown = url.removeprefix("http://")
+        self.enterContext(mock.patch.object(Sender, "post"))
+
+    def oracles(self):
+        return centered.WithinFakeMasks(self.versions(), self.model)
+
+    def largest_logprob_gap(self):
+        """Returns how far the top logprobs of the sampled tokens are from the logprobs of the rows."""
+        gaps = []
+        for row in self.rows_of(self.groups):
+            at, top = centered.trained(row).numpy(), arrays(row)
+            is_sampled = top["top_ids"][at] == numpy.take(row["token_ids"], at)[:, None]
+            gaps.extend(abs(top["top_logprobs"][at][is_sampled] - numpy.take(row["logprobs"], at)))
+        return max(gaps)
+
+    def test_folds_and_replies_that_span_an_update(self):
+        self.train(
+            Scene(has_routes=True, stored_are_old=True),
+            REINFORCE,
+            "trainer.algorithm.enable_sample_support_replay=true",  # SkyRL then centers the scores by default
+            "generator.inference_engine.enable_return_sample_support_set=true",
+            "generator.sampling_params.top_k=4",
+        )
+        self.assert_right()
+        centered.assert_centering_counts(self)

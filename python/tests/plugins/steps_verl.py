@@ -9,8 +9,9 @@ from unittest import mock
 
 import torch
 from contract import ENTROPY, KL, Case, Contract, Update, every
+from overrides import like
 from plugged import MODEL, TASKS
-from test_verl_plugin import OmegaConf, VerlTrainerTest
+from test_verl_plugin import CheckpointEngineManager, OmegaConf, VerlTrainerTest
 from transformers import AutoModelForCausalLM
 from verl_ranks import RANKS, Ranks, always_pack, assert_shared
 
@@ -54,7 +55,7 @@ def fit_one_step(trainer, ranks: Ranks) -> dict[str, float]:
         actor_rollout_wg=ranks,
         ref_policy_wg=ranks,
         ref_in_actor=False,
-        checkpoint_manager=mock.Mock(**{"update_weights.return_value": None}),
+        checkpoint_manager=like(CheckpointEngineManager, **{"update_weights.return_value": None}),
         _shutdown_dump_executor=mock.Mock(),
         _get_n_gpus_for_throughput=lambda: RANKS,
     )
@@ -71,14 +72,9 @@ def forget_focus(_: object) -> None:
     sys.modules.update({name: None for name in sys.modules if name.startswith("focus_rollouts")})
 
 
-class VerlContractTest(Contract, VerlTrainerTest):
+class WithRanks(Contract, VerlTrainerTest):
     tasks = TASKS
-    usual = (Case("groups", 2, "tokens"), Case("folds", 1, "sums"), Case("tree", 2, "tokens", "penalties"))
-    further = (
-        *every(["groups", "folds", "tree", "subagents"], ["tokens"], ["plain", "penalties"]),
-        Case("tree", 2, "sums", "penalties"),
-        Case("history", 2, "rollouts", "penalties"),
-    )
+    usual = further = ()
 
     def run_batch(self, case: Case, settings: list[str], folder: str) -> tuple[list[Update], float]:
         self.model = AutoModelForCausalLM.from_pretrained(MODEL, dtype=torch.float32)
@@ -91,6 +87,15 @@ class VerlContractTest(Contract, VerlTrainerTest):
         logged = self.fit(case, trainer, ranks)
         self.assertEqual(logged["critic/rewards/mean"], logged["critic/score/mean"])
         return ranks.updates(), logged["critic/score/mean"]
+
+
+class VerlContractTest(WithRanks):
+    usual = (Case("groups", 2, "tokens"), Case("folds", 1, "sums"), Case("tree", 2, "tokens", "penalties"))
+    further = (
+        *every(["groups", "folds", "tree", "subagents"], ["tokens"], ["plain", "penalties"]),
+        Case("tree", 2, "sums", "penalties"),
+        Case("history", 2, "rollouts", "penalties"),
+    )
 
     def fit(self, case: Case, trainer, ranks: Ranks) -> dict[str, float]:
         ranks.run(always_pack)

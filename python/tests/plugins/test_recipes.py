@@ -32,7 +32,7 @@ class RecipesTest(unittest.TestCase):
         self.assertCountEqual(table("Accepted"), rows_by(lambda recipe: recipe.trainer, ACCEPTED))
         self.assertCountEqual(table("Need a change"), [[recipe.name, recipe.change.text] for recipe in CHANGED])
         self.assertCountEqual(table("Blocked"), rows_by(lambda recipe: recipe.blocked.text, BLOCKED))
-        counts = f"Of {len(RECIPES)} published recipes for agents, the plug-ins accept {len(ACCEPTED)}, and {len(CHANGED)} more"
+        counts = f"Of {len(RECIPES)} published recipes, the plug-ins accept {len(ACCEPTED)}, and {len(CHANGED)} more"
         self.assertIn(counts, PAGE)
 
     def test_each_recipe_names_its_source_or_what_it_rests_on(self):

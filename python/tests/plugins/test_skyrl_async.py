@@ -8,8 +8,9 @@ from unittest import mock
 
 import routed
 from focus_rollouts import Job, JobError
+from overrides import like
 from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, mean_reward
-from test_skyrl_plugin import SkyRLTrainerTest
+from test_skyrl_plugin import SkyRLTrainerTest, WorkerDispatch
 
 GROUPS = 4  # in a step
 ASYNCHRONOUS = [
@@ -76,7 +77,7 @@ class WithoutWorkers(SkyRLTrainerTest):
         self.batches = []
         trainer.train_critic_and_policy = lambda data: self.batches.append(data) or {}
         trainer.tracker = mock.Mock()
-        trainer.dispatch = mock.Mock(get_lcm_dp_size=lambda: 1, get_timing_metrics=dict)
+        trainer.dispatch = like(WorkerDispatch, get_lcm_dp_size=lambda: 1, get_timing_metrics=dict)
         trainer.dispatch.save_weights_for_sampler = self.send = mock.AsyncMock()
         return trainer
 
@@ -182,15 +183,19 @@ class LoopTest(WithoutWorkers):
             "generator.inference_engine.enable_return_routed_experts=true",
             "generator.inference_engine.enable_return_sample_support_set=true",
             "trainer.algorithm.enable_sample_support_replay=true",
-            "trainer.algorithm.enable_score_centering=false",
-            "generator.sampling_params.top_k=3",
-            server=self.enterContext(routed.server(*routed.VLLM, "--reply=chain:3", f"--model={MODEL}")),
+            "generator.sampling_params.top_k=4",
+            server=self.enterContext(
+                routed.server(*routed.VLLM, "--top-logprobs", "--reply=chain:3", f"--model={MODEL}")
+            ),
         )
         self.train(trainer)
         (data,) = self.batches
         experts, is_trained = data["rollout_expert_indices"], data["loss_mask"].any(1).tolist()
         self.assertCountEqual(is_trained, [False] + [True] * 12)
         self.assertEqual(len(data["rollout_sample_support"]), 13)
+        _, logprobs = data["rollout_sample_support"].columns  # score centering is SkyRL's default here
+        of_masks = logprobs.split([size for size in data["rollout_sample_support"].row_lengths.tolist() if size])
+        self.assertLess(max(abs(one.logsumexp(0)) for one in of_masks), 1e-5)
         for i in itertools.compress(range(13), is_trained):
             ids = data["sequences"][i][data["attention_mask"][i].bool()]
             routed.assert_experts(ids, experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]])

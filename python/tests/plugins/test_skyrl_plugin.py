@@ -11,6 +11,7 @@ import numpy
 import routed
 import torch
 from focus_rollouts import trainable, trainers
+from overrides import like, removed, unmarked
 from plugged import (
     BROKEN,
     BY_TOKEN,
@@ -44,9 +45,11 @@ with without(
     from focus_rollouts.plugins import skyrl as plugin
     from focus_rollouts.plugins._skyrl import settings
     from focus_rollouts.plugins._skyrl.settings import KNOWN
+    from skyrl.backends.skyrl_train.inference_servers.remote_inference_client import RemoteInferenceClient
     from skyrl.backends.skyrl_train.utils.ppo_utils import (
         compute_grpo_outcome_advantage,
     )
+    from skyrl.backends.skyrl_train.workers.worker_dispatch import WorkerDispatch
     from skyrl.train import evaluate
     from skyrl.train.generators.utils import (
         apply_overlong_filtering,
@@ -99,7 +102,7 @@ class SkyRLTrainerTest(PluginTest):
         ):
             experiment, client = (
                 plugin.FocusExp(cfg, job, set, workers=workers),
-                mock.Mock(server_urls=[server or f"http://{self.serve()}"]),
+                like(RemoteInferenceClient, server_urls=[server or f"http://{self.serve()}"]),
             )
             trainer = experiment.get_trainer(
                 cfg=cfg,
@@ -109,7 +112,7 @@ class SkyRLTrainerTest(PluginTest):
                 inference_engine_client=client,
                 generator=experiment.get_generator(cfg, None, client),
             )
-        trainer.dispatch = mock.Mock(get_lcm_dp_size=lambda: 64)
+        trainer.dispatch = like(WorkerDispatch, get_lcm_dp_size=lambda: 64)
         return trainer
 
     def generate(self, trainer, prompts=PROMPTS, step=3):
@@ -332,6 +335,36 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         found = list(names(plugin.SkyRLTrainConfig))
         self.assertIn("generator.eval_sampling_params.top_p", found)
         self.assertEqual(KNOWN.unknown(found), [])
+
+    def test_a_release_without_a_name_is_refused(self):
+        classes = plugin.FocusExp, plugin._AsynchronousGenerator, plugin._AsynchronousTrainer
+        self.assertEqual([name for kind in classes for name in unmarked(kind)], [])
+        with (
+            removed(plugin.RayPPOTrainer, "_normalize_advantages"),
+            removed(WorkerDispatch, "save_weights_for_sampler"),
+            self.assertRaisesRegex(ImportError, "lacks the method _normalize_advantages.*WorkerDispatch.save_weights"),
+        ):
+            self.trainer(server="unused")
+        cfg = self.trainer(server="unused").cfg
+        del cfg.generator.max_turns
+        with (
+            removed(type(cfg.generator), "max_turns"),
+            self.assertRaisesRegex(ImportError, r"lacks SkyRLTrainConfig.generator.max_turns\. Run"),
+        ):
+            plugin.FocusExp(cfg, self.job)
+
+    def test_only_score_centering_asks_for_top_logprobs(self):
+        replay = [
+            "generator.sampling_params.top_k=20",
+            "generator.inference_engine.enable_return_sample_support_set=true",
+            "trainer.algorithm.enable_sample_support_replay=true",
+        ]
+        off = "trainer.algorithm.enable_score_centering=false"
+        for overrides, phase, want in (replay, "train", 20), (replay, "eval", None), ([*replay, off], "train", None):
+            keys = self.trainer(*overrides, server="unused").generator._keys(phase)
+            self.assertEqual(keys["sampling"].get("top_logprobs"), want, (overrides, phase))
+        with self.assertRaisesRegex(ValueError, "score centering needs.*remove search.proposal"):
+            self.trainer(*replay, server="unused", set=["search.proposal=[{name: hot, temperature: 1.5}]"])
 
     def test_refusals(self):
         for setting in (

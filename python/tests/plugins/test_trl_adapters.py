@@ -4,7 +4,6 @@ import http.server
 import json
 import subprocess
 import threading
-from unittest import mock
 
 from datasets import Dataset
 from focus_rollouts import JobError
@@ -15,6 +14,7 @@ from plugged import MODEL, TASKS, PluginTest
 from test_trl_plugin import load
 from transformers import PrinterCallback
 from trl import GRPOConfig
+from trl_servers import generation_at
 
 MODELS = ["base", "v1", "v2", "v3"]
 FIRST_ID = 100  # a reply begins with this id plus the index of its model
@@ -70,7 +70,7 @@ class AdapterTest(PluginTest):
         threading.Thread(target=self.server.serve_forever).start()
         self.addCleanup(self.server.shutdown)
         self.url = f"http://127.0.0.1:{self.server.server_port}"
-        self.generation = mock.Mock(lora_name=None, vllm_client=mock.Mock(base_url=self.url, model="base"))
+        self.generation = generation_at(self.url, "base")
 
     def load_next_adapter(self):
         """Does what `sync_weights` of trl 1.21 does."""

@@ -10,6 +10,7 @@ from plugged import PluginTest
 from test_trl_plugin import checksums, load
 from test_trl_sampler import config, trainer_of
 from trl import GRPOTrainer
+from trl_servers import generation_at
 
 flat = torch.nn.utils.parameters_to_vector
 
@@ -28,7 +29,7 @@ class CheckTest(PluginTest):
         trainer = trainer_of(args, model, reward_funcs=checksums, check_logprobs=check, set=set)
         if server:  # it keeps the embedded weights
             trainer._sampler, trainer.use_vllm = None, True
-            trainer.vllm_generation = mock.Mock(**{"vllm_client.base_url": f"http://{self.serve()}"})
+            trainer.vllm_generation = generation_at(f"http://{self.serve()}")
         return trainer
 
     def assert_stops(self, trainer, cause):

@@ -5,10 +5,15 @@ import pathlib
 from unittest import mock
 
 import focus_rollouts
+from focus_rollouts.plugins import _releases
+from focus_rollouts.plugins._trl import internals
+from focus_rollouts.plugins._trl.lora import MergedLora
 from focus_rollouts.plugins.trl import FocusTrainer
-from trl import GRPOTrainer
+from overrides import removed, unmarked
+from trl import AsyncGRPOConfig, GRPOConfig, GRPOTrainer
 from trl.generation.vllm_generation import VLLMGeneration
 from trl_script import ANSWERS, Counter, ScriptTest, rows_for, short
+from trl_servers import generation_at
 
 PACKAGE = pathlib.Path(focus_rollouts.__file__).parent
 EXTEND_TRL = [f"plugins/{name}.py" for name in ("trl", "_trl/dealing", "_trl/loss", "_trl/lora", "_trl/internals")]
@@ -49,10 +54,26 @@ class InternalsTest(ScriptTest):
 
         with (
             mock.patch.object(GRPOTrainer, "__init__", without_logs),
-            self.assertRaisesRegex(ImportError, "(?s)trl 1.*lacks _logs.*pip install"),
+            self.assertRaisesRegex(ImportError, "(?s)trl 1.*lacks FocusTrainer._logs.*pip install"),
         ):
             self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
-        self.addCleanup(setattr, GRPOTrainer, "_compute_loss", GRPOTrainer._compute_loss)
-        del GRPOTrainer._compute_loss
-        with self.assertRaisesRegex(ImportError, "lacks _compute_loss"):
+        with removed(GRPOTrainer, "_compute_loss"), self.assertRaisesRegex(ImportError, "the method _compute_loss"):
             self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
+
+    def test_each_override_is_checked(self):
+        self.assertEqual(unmarked(FocusTrainer) + unmarked(MergedLora), [])
+
+    def test_trl_has_the_names_that_only_a_trainer_with_vllm_needs(self):
+        trainer = self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
+        trainer.args.use_vllm, trainer.vllm_generation = True, generation_at("unused")
+        for mode in "server", "colocate":
+            trainer.args.vllm_mode = mode
+            _releases.require(_releases.TRL, *internals._uses_of(trainer))
+        del trainer.vllm_generation.llm
+        with self.assertRaisesRegex(ImportError, r"lacks \w+\.llm\. Run"):
+            _releases.require(_releases.TRL, *internals._uses_of(trainer))
+
+    def test_score_centering_is_only_in_another_trainer_of_trl(self):
+        self.assertNotIn("score_centering", GRPOConfig.__dataclass_fields__)
+        with self.assertRaisesRegex(TypeError, "needs a GRPOConfig.*AsyncGRPOConfig.*score centering"):
+            FocusTrainer("unused", short, AsyncGRPOConfig(str(self.dir), use_cpu=True, bf16=False))

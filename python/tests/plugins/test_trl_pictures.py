@@ -1,7 +1,5 @@
 """TRL trains the tiny Qwen3-VL with the plug-in."""
 
-from unittest import mock
-
 import sighted
 import torch
 from datasets import Dataset
@@ -12,6 +10,7 @@ from sighted import IMAGES, QUESTION
 from test_trl_plugin import PLAIN_STEP
 from transformers import AutoModelForImageTextToText, PrinterCallback
 from trl import GRPOConfig
+from trl_servers import generation_at
 
 flat = torch.nn.utils.parameters_to_vector
 
@@ -52,7 +51,7 @@ class TRLPicturesTest(sighted.SightedTest):
         )
         trainer.remove_callback(PrinterCallback)
         trainer._sampler = None
-        trainer.use_vllm, trainer.vllm_generation = True, mock.Mock(**{"vllm_client.base_url": self.url})
+        trainer.use_vllm, trainer.vllm_generation = True, generation_at(self.url)
         return trainer
 
     def gradient(self, seen):

@@ -36,6 +36,7 @@ from sums import Sums
 from transformers import AutoModelForCausalLM, AutoTokenizer, PrinterCallback
 from trl import GRPOConfig, GRPOTrainer
 from trl.chat_template_utils import qwen3_template
+from trl_servers import generation_at
 
 # With these, a step subtracts the gradient from the weights.
 PLAIN_STEP = {"optim": "sgd", "learning_rate": 1, "max_grad_norm": 0, "max_steps": 1}
@@ -232,7 +233,7 @@ class TRLPluginTest(PluginTest):
         trainer._sampler = None
         trainer.use_vllm, trainer.vllm_generation = (
             True,
-            mock.Mock(**{"vllm_client.base_url": f"http://{self.serve()}"}),
+            generation_at(f"http://{self.serve()}"),
         )
         trainer.train()
         trainer.vllm_generation.sync_weights.assert_called_once()

@@ -1,5 +1,6 @@
 """What the plug-in refuses and reports under verl's asynchronous trainers. steps_verl_async.py has whole trainings."""
 
+import inspect
 import sys
 import threading
 import warnings
@@ -7,8 +8,10 @@ from unittest import mock
 
 from focus_rollouts import Job, JobError
 from focus_rollouts.plugins import _releases, _stream
+from overrides import like, names_of
 from plugged import BROKEN, FOLDS, TASKS
-from test_verl_plugin import Carried, VerlTrainerTest
+from test_verl_plugin import Carried, CheckpointEngineManager, VerlTrainerTest, get_trainer_cls
+from theirs import load
 from waiting import wait_until
 
 COLOCATED = "trainer.v1.trainer_mode=colocate_async"
@@ -102,7 +105,7 @@ class StreamTest(VerlTrainerTest):
 
     def test_a_step_reports_each_evicted_group_once(self):
         asynchronous = sys.modules["focus_rollouts.plugins._verl.asynchronous"]  # imported with stand-ins for Ray
-        trainer, stream = mock.Mock(global_steps=3), mock.Mock()
+        trainer, stream = like(get_trainer_cls("separate_async"), global_steps=3), like(_stream.Stream)
         joined = asynchronous.Asynchronous(trainer, stream)
         with mock.patch.object(asynchronous, "_extra_fields", lambda keys: [{asynchronous.FIGURES: k} for k in keys]):
             trainer.replay_buffer._evict_terminal_groups(3, "train", ({"a", "b"}, {"b", "c"}, {"d"}, {}))
@@ -138,6 +141,12 @@ class SettingsTest(VerlTrainerTest):
             self.assertRegex(*self.warned(COLOCATED, by_sequence, set=FOLDS), "judges only that part")
             for overrides in [], [COLOCATED, BY_TOKEN], [COLOCATED, by_sequence]:
                 self.assertEqual(self.warned(*overrides), [], overrides)
+
+        def test_verl_has_what_the_stand_in_for_its_servers_has(self):
+            self.assertLessEqual({"replicas", "wait_for_weight_update"}, set(names_of(CheckpointEngineManager)))
+            # The replica's method is the last of this name.
+            replica = load("verl/workers/rollout/vllm_rollout/vllm_async_server.py", "abort_all_requests")
+            self.assertIn("abort_only", inspect.signature(replica.abort_all_requests).parameters)
 
         def test_refusals_hold_only_in_these_modes(self):
             start = ["tasks.start={own: true}"]

@@ -9,6 +9,7 @@ import os
 import pathlib
 import pickle
 import re
+import runpy
 import threading
 from types import SimpleNamespace
 from unittest import mock
@@ -20,6 +21,7 @@ import torch
 import yaml
 from focus_rollouts import JobError
 from focus_rollouts.plugins._samples import blank
+from overrides import like, removed, unmarked
 from plugged import (
     BROKEN,
     BY_TOKEN,
@@ -64,6 +66,7 @@ with without("ray", "transfer_queue", "uvicorn", "fastapi", "torchdata", "aiohtt
     from focus_rollouts.plugins._verl.carried import Carried  # noqa: F401 (for other tests)
     from focus_rollouts.plugins._verl.settings import KNOWN
     from omegaconf import OmegaConf
+    from verl.checkpoint_engine import CheckpointEngineManager  # noqa: F401 (for other tests)
     from verl.single_controller.base import worker as verl_worker
     from verl.trainer import main_ppo
     from verl.trainer.config import AlgoConfig
@@ -73,6 +76,8 @@ with without("ray", "transfer_queue", "uvicorn", "fastapi", "torchdata", "aiohtt
     from verl.utils.dataset.rl_dataset import collate_fn
     from verl.utils.tensordict_utils import list_of_dict_to_tensordict
     from verl.workers.config import FSDPActorConfig, McoreActorConfig, RolloutConfig
+    from verl.workers.rollout.llm_server import LLMServerClient
+    from verl.workers.rollout.router import GlobalRequestLoadBalancer
 
 CONFIG = pathlib.Path(main_ppo.__file__).parent / "config"
 BUFFER = "reward.reward_kwargs.overlong_buffer_cfg"
@@ -199,18 +204,21 @@ class VerlTrainerTest(PluginTest):
         self.enterContext(mock.patch.dict(os.environ))
         with mock.patch("torch.set_num_threads"):
             trainer, runner = get_trainer_cls(config.trainer.v1.trainer_mode)(config), main_ppo.TaskRunnerV1()
-        runner.config, runner.trainer = config, mock.Mock()
+        balancer = like(GlobalRequestLoadBalancer)
+        runner.config, runner.trainer = config, like(type(trainer))
+        runner.trainer.get_llm_client.return_value = LLMServerClient(config=config, load_balancer_handle=balancer)
         with mock.patch.object(plugin.FocusManager, "_init_agent_loop_workers", local_worker):
             runner.init_agent_loop_manager()
-        runner.trainer.get_llm_client()._load_balancer.get_all_servers.remote.return_value = (
-            [server] if server else [self.serve(), self.serve()]
-        )
+        balancer.get_all_servers.remote.return_value = [server] if server else [self.serve(), self.serve()]
         data = [
             collate_fn([task | {"raw_prompt": task["prompt"], "dummy_tensor": torch.zeros(1)} for task in self.tasks])
         ]
         vars(trainer).update(
             agent_loop_manager=runner.agent_loop_manager,
             global_steps=3,
+            total_training_steps=8,
+            steps_per_epoch=4,
+            actor_rollout_wg=None,
             train_dataloader=data,
             train_dataloader_it=None,
             val_dataloader=data,
@@ -551,13 +559,7 @@ class VerlPluginTest(VerlTrainerTest):
             ("router_replay.mode", [], "actor_rollout_ref.actor.megatron.router_replay.mode=R3"),
             ("reward_model.reward_manager", [], "reward_model.reward_manager=dapo"),
             ("does not know algorithm.new.*FOCUS_HARMLESS=algorithm.new", [], "algorithm.new=false"),
-            ("topk_log_probs is 8: score centering", [], f"{rollout}.topk_log_probs=8"),
-            ("score_centering is True", [], "algorithm.rollout_correction.score_centering=true"),
-            (
-                "score_centering is True",
-                [],
-                "actor_rollout_ref.actor.policy_loss.rollout_correction.score_centering=true",
-            ),
+            ("remove search.proposal", ["search.proposal=[{name: hot}]"], f"{rollout}.topk_log_probs=8"),
             ("env.limits.turn_calls", [], f"{rollout}.multi_turn.max_parallel_calls=2"),
             ("env.limits.result_bytes", [], f"{rollout}.multi_turn.max_tool_response_length=4096"),
             ("no salt", [], f"{rollout}.external_kv_cache_invalidation=salt"),
@@ -574,6 +576,28 @@ class VerlPluginTest(VerlTrainerTest):
                 self.trainer(*overrides, set=job)
         with mock.patch.dict("os.environ", FOCUS_HARMLESS="mine.*"):
             self.trainer("mine.color=red")
+
+    def test_a_release_without_a_name_is_refused(self):
+        self.assertEqual(unmarked(plugin.FocusManager), [])
+        with (
+            without("ray", "transfer_queue"),
+            removed(plugin.PPOTrainer, "_balance_batch"),
+            mock.patch.object(plugin.PPOTrainer, "_update_actor", lambda self, data, metrics: None),
+            self.assertRaisesRegex(ImportError, r"PPOTrainer._balance_batch, the parameter batch of \S+_update_actor"),
+        ):
+            runpy.run_path(plugin.__file__, {"__package__": plugin.__package__}, plugin.__name__)
+        trainer = self.trainer(server="unused")
+        del trainer.total_training_steps
+        with self.assertRaisesRegex(ImportError, "lacks PPOTrainerSync.total_training_steps"):
+            trainer.fit(trainer.agent_loop_manager)
+        del trainer.config.algorithm.norm_adv_by_std_in_grpo
+        with self.assertRaisesRegex(ImportError, r"lacks config.algorithm.norm_adv_by_std_in_grpo\. Run"):
+            plugin.FocusManager(trainer.config)
+
+    def test_score_centering_needs_a_release_that_has_it(self):
+        actor = "actor_rollout_ref.actor.policy_loss.rollout_correction.score_centering"
+        with mock.patch("verl.__version__", "0.9.1"), self.assertRaisesRegex(ValueError, f"{actor} needs verl 0.10"):
+            self.trainer(f"{actor}=true", server="unused")
 
     def test_refusals(self):
         with self.assertRaisesRegex(ValueError, "(?s)(?=.*filter_groups drops).*would mix them"):

@@ -41,6 +41,14 @@ class VerlRecipesTest(Verdicts, unittest.TestCase):
         resolved = flat(OmegaConf.to_container(config, resolve=True))
         return rules.follow(resolved, recipe.job_file(), functools.partial(defaults_of, config))
 
+    def recipes(self):
+        found = super().recipes()
+        if _releases.is_at_least(_releases.VERL[0], (0, 10)):
+            return found
+        return [
+            recipe for recipe in found if "actor_rollout_ref.rollout.topk_log_probs" not in recipe.settings
+        ]  # 0.9 has no such key
+
     def problems(self, recipe, settings):
         problems = super().problems(recipe, settings)
         if recipe.asynchronous and not _releases.is_at_least(_releases.VERL[0], (0, 10)):

@@ -25,6 +25,7 @@ from transformers import (
     Qwen3ForCausalLM,
 )
 from trl import GRPOConfig, GRPOTrainer, chat_template_utils
+from trl_servers import generation_at
 
 flat = torch.nn.utils.parameters_to_vector
 torch.set_num_threads(1)
@@ -270,7 +271,7 @@ class ScriptTest(PluginTest):
     def ours(self, model, *args, **more):
         trainer = self.trainer(FocusTrainer, *args, **more)
         trainer.use_vllm, trainer._sampler = True, None
-        trainer.vllm_generation = mock.Mock(**{"vllm_client.base_url": self.enterContext(model.served())})
+        trainer.vllm_generation = generation_at(self.enterContext(model.served()))
         return trainer
 
     def theirs(self, model, *args, **more):

@@ -12,7 +12,7 @@ import contextlib
 import dataclasses
 import itertools
 from collections.abc import AsyncIterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 
 from skyrl.train.fully_async_trainer import FullyAsyncRayPPOTrainer
 
@@ -75,6 +75,7 @@ class FullyAsynchronous(FullyAsyncRayPPOTrainer):  # type: ignore[misc, unused-i
     _has_trained = False
     _has_skipped = False
 
+    @override
     async def train(self) -> None:
         groups: AwaitedStream = self.generator.groups
         send = self.dispatch.save_weights_for_sampler
@@ -91,12 +92,14 @@ class FullyAsynchronous(FullyAsyncRayPPOTrainer):  # type: ignore[misc, unused-i
         if self._has_skipped and not self._has_trained:
             raise JobError("no rollout of the training has a reward: `focus inspect` on the run says why")
 
+    @override
     def _should_keep_group(self, group: GeneratedOutputGroup) -> bool:
         """With `sample_full_batch`, SkyRL can replace a group. It would keep one that has no trained token."""
         return is_scored(_played(group)) and bool(super()._should_keep_group(self._converted([group])[0]))
 
+    @override
     def convert_generation_group_mini_batch_to_training_input(
-        self, kept: list[GeneratedOutputGroup], dropped: list[GeneratedOutputGroup] | None = None
+        self, kept: list[GeneratedOutputGroup], dropped: list[GeneratedOutputGroup] | None = None, /
     ) -> TrainingInputBatch | None:
         """Returns None if no group has a reward. Groups that fail end first, so a sound job can have such a batch."""
         self._figures = [_played(one).figures for one in kept if is_scored(_played(one))]
@@ -108,6 +111,7 @@ class FullyAsynchronous(FullyAsyncRayPPOTrainer):  # type: ignore[misc, unused-i
         groups = self._converted(kept + with_rewards)
         return super().convert_generation_group_mini_batch_to_training_input(groups[: len(kept)], groups[len(kept) :])
 
+    @override
     async def _run_training(self, training_input: TrainingInputBatch | None) -> dict[str, float]:
         status: dict[str, float] = {}
         if training_input is None:

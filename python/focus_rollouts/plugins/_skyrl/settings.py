@@ -52,7 +52,7 @@ KNOWN = Known(
         generator.inference_engine: served_model_name enable_return_routed_experts enable_return_sample_support_set
         environment: env_class skyrl_gym
         trainer: export_path train_batch_size max_prompt_length fully_async.enabled
-        trainer.algorithm: grpo_norm_by_std dynamic_sampling.max_sample_batches enable_sample_support_replay
+        trainer.algorithm: grpo_norm_by_std dynamic_sampling.max_sample_batches enable_sample_support_replay enable_score_centering
         {_CORRECTION}: tis_ratio_type sequence_mask_metric
     """,
     harmless=f"""
@@ -103,10 +103,6 @@ KNOWN = Known(
             ["vllm", False],
         ),
         Only(
-            "trainer.algorithm.enable_score_centering",
-            "it needs a logprob for each id of a sampling mask, which focus does not record; set it to false",
-        ),
-        Only(
             "trainer.algorithm.loss_reduction",
             f"{PART_OF_A_ROLLOUT}; set it to token_mean",
             ["token_mean", "prompt_mean", "seq_mean_token_sum_norm"],
@@ -143,6 +139,11 @@ def wants_masks(cfg: SkyRLTrainConfig) -> bool:
     return bool(cfg.generator.inference_engine.enable_return_sample_support_set)
 
 
+def centers_scores(cfg: SkyRLTrainConfig) -> bool:
+    """Says whether the loss has score centering. SkyRL switches it on by itself if the loss replays sampling masks."""
+    return bool(cfg.trainer.algorithm.enable_score_centering)
+
+
 def split_batch_problems(cfg: SkyRLTrainConfig) -> dict[str, object]:
     """Returns the settings that do not work if a rollout has several training sequences, for `refuse`.
 
@@ -160,9 +161,8 @@ def reads_logprobs(cfg: SkyRLTrainConfig) -> bool:
     """Says whether the loss reads the stored logprobs."""
     algorithm, correction = cfg.trainer.algorithm, cfg.trainer.algorithm.off_policy_correction
     masks_tokens = None not in (correction.token_mask_is_threshold_low, correction.token_mask_is_threshold_high)
-    is_corrected = bool(
-        correction.tis_ratio_type or algorithm.use_tis or masks_tokens or _corrections_of_sequences(cfg)
-    )
+    weighs_tokens = correction.tis_ratio_type or algorithm.use_tis
+    is_corrected = bool(weighs_tokens or masks_tokens or centers_scores(cfg) or _corrections_of_sequences(cfg))
     if not cfg.trainer.fully_async.enabled:
         return is_corrected or algorithm.policy_loss_type in ("rollout_is", "dppo")
     # All other losses that this trainer allows have a ratio to them.
@@ -226,7 +226,12 @@ def follow(cfg: SkyRLTrainConfig, file: JobFile) -> dict[str, object]:
     how, held_out = sampling(1, own.sampling_params), own.eval_sampling_params
     masks = "set trainer.algorithm.enable_sample_support_replay and generator.inference_engine.enable_return_sample_support_set"
     arrays = file.follow_arrays(
-        how, wants_masks(cfg), own.inference_engine.enable_return_routed_experts, f"{masks}, or remove it from `arrays`"
+        how,
+        wants_masks(cfg),
+        own.inference_engine.enable_return_routed_experts,
+        f"{masks}, or remove it from `arrays`",
+        # With sampling masks, SkyRL starts vLLM with max_logprobs=top_k.
+        top=own.sampling_params.top_k if centers_scores(cfg) else 0,
     )
     return (
         KNOWN.problems(flat(dataclasses.asdict(cfg)), file, _defaults)

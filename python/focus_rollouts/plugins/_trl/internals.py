@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 from unittest import mock
 
 from trl import GRPOTrainer
@@ -29,6 +29,7 @@ from trl.trainer.grpo_trainer import (
 
 from ..._models import _attention
 from .. import _releases
+from .._releases import Names
 from .width import Forward
 
 if TYPE_CHECKING:
@@ -64,7 +65,19 @@ METHODS_OF_GENERATION = (
     "_tool_call_loop",
     "_calculate_rewards",
 )
-_USED_METHODS = (*METHODS_OF_THE_LOSS, "_prepare_inputs", "_save_checkpoint", "_get_output_dir", "_tokenize_prompts")
+_OF_CLASSES = (
+    Names(
+        GRPOTrainer,
+        ["_get_output_dir(trial)", "_tokenize_prompts", "save_model(_internal_call)", "get_high_entropy_mask"],
+    ),
+    Names(VLLMGeneration, ["_iter_named_params", "sync_weights"]),
+    Names(vllm_generation, ["_merge_lora"]),
+)
+# The plug-in reads these public attributes of the trainer. It also sets the first two, which would fail silently.
+_ATTRIBUTES = """beta vllm_importance_sampling_mode aux_loss_enabled chat_template chat_template_kwargs environment_factories
+    eos_token_ids log_completions loss_type mask_truncated_completions multi_objective_aggregation num_generations
+    num_generations_eval num_iterations pad_to_multiple_of ref_model reward_func_names reward_funcs reward_processing_classes
+    reward_weights temperature tools top_entropy_quantile use_adaptive_entropy use_vllm"""
 
 
 class _Field:
@@ -129,30 +142,20 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     """
 
     def __init__(self, *args: Any, **more: Any) -> None:
-        _require(GRPOTrainer, _USED_METHODS)
-        _require(VLLMGeneration, ["_init_vllm", "_iter_named_params"])
-        _require(vllm_generation, ["_merge_lora"])
-        if "_internal_call" not in inspect.signature(GRPOTrainer.save_model).parameters:
-            raise _refused("save_model lacks _internal_call")
+        _releases.require(_releases.TRL, SentWeights, *_OF_CLASSES)
         super().__init__(*args, **more)
-        fields = [field for field in vars(Internals).values() if isinstance(field, _Field)]
-        _require(self, [field.name for field in fields if getattr(self, field.needs)])
-        _require(self.model.config, [_attention.SETTING])
-        if self.use_vllm and self.vllm_mode == "colocate":
-            _require(self.vllm_generation, ["_llm_weights_sleeping"])
-        if (
-            self._is_vlm
-            and "images" not in inspect.signature(GRPOTrainer._get_per_token_logps_and_entropies).parameters
-        ):
-            raise _refused("the loss takes no images")
+        _releases.require(_releases.TRL, *_uses_of(self))
 
-    def _prepare_inputs(self, inputs: list[dict[str, object]]) -> Any:
+    @override
+    def _prepare_inputs(self, inputs: list[dict[str, object]], /) -> Any:
         return self._parts_of_step(inputs)
 
+    @override
     def _compute_loss(self, model: torch.nn.Module, inputs: dict[str, Any]) -> torch.Tensor:
         usual = super()._compute_loss
         return self._loss_of_part(inputs, lambda: usual(model, inputs))
 
+    @override
     def _get_per_token_logps_and_entropies(
         self,
         model: torch.nn.Module,
@@ -168,10 +171,12 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         options = dict(zip(names[names.index("logits_to_keep") + 1 :], args)) | more
         return self._scores(model, Forward(partial(usual, model), input_ids, attention_mask, logits_to_keep, options))
 
+    @override
     def _save_checkpoint(self, model: torch.nn.Module, trial: object) -> None:
         self._before_checkpoint(self._get_output_dir(trial=trial))
         super()._save_checkpoint(model, trial)
 
+    @override
     def evaluation_loop(
         self,
         dataloader: DataLoader[Any],
@@ -209,6 +214,7 @@ class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
 class SentWeights(VLLMGeneration):  # type: ignore[misc, unused-ignore]
     """Yields the names and weights that TRL would send to vLLM, but those with an adapter in float32."""
 
+    @override
     def _init_vllm(self) -> None:
         """Replaces TRL's start of vLLM, because only the weights are needed."""
 
@@ -232,11 +238,18 @@ def sleep(generation: VLLMGeneration) -> None:
     generation.llm.sleep(level=2)
 
 
-def _require(owner: object, names: Iterable[str]) -> None:
-    if missing := [name for name in names if not hasattr(owner, name)]:
-        kind = owner if isinstance(owner, type) else type(owner)
-        raise _refused(f"{kind.__name__} lacks {', '.join(missing)}")
-
-
-def _refused(reason: str) -> ImportError:
-    return ImportError(_releases.refusal(_releases.TRL, reason))
+def _uses_of(trainer: GRPOTrainer) -> Iterator[Names]:
+    """Yields what the plug-in uses of a trainer with these settings."""
+    fields = [field for field in vars(Internals).values() if isinstance(field, _Field)]
+    yield Names(trainer, _ATTRIBUTES)
+    yield Names(trainer, [field.name for field in fields if getattr(trainer, field.needs, None)])
+    yield Names(trainer.model.config, [_attention.SETTING])
+    if trainer.args.use_vllm:
+        of_mode = (
+            ["llm", "_llm_weights_sleeping"]
+            if trainer.args.vllm_mode == "colocate"
+            else ["vllm_client.base_url", "vllm_client.model"]
+        )
+        yield Names(trainer.vllm_generation, ["lora_name", *of_mode])
+    if getattr(trainer, "_is_vlm", False):
+        yield Names(GRPOTrainer, ["_get_per_token_logps_and_entropies(images)"])

@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from typing import Any, override
 
 import numpy as np
 import torch
@@ -75,6 +75,7 @@ class RowsTrainer(DealingTrainer):
         parts: list[Tensors] = trl.buffered_inputs[trl.micro_step % steps]
         return parts
 
+    @override
     def compute_loss(
         self, model: Any, inputs: list[Tensors], return_outputs: bool = False, num_items_in_batch: Any = None
     ) -> Any:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from transformers import PreTrainedModel, TrainingArguments
 from trl import GRPOConfig, GRPOTrainer
 
+from .. import _releases
 from .._jobfile import JobFile, Sampling
 from .._replaced import Spelling
 from .._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only, defaults_of_fields
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 
 # This text stands for the value of an argument of the trainer, which can be an object as large as a dataset.
 _GIVEN = "given"
+# These followed settings are arguments of the trainer, and no fields of its config.
+_ARGUMENTS = ("peft_config", "reward_funcs", "tools", "environment_factory")
 
 SPELLING = Spelling(
     size="GRPOConfig.num_generations",
@@ -96,6 +99,16 @@ _KNOWN_IN_A_SCRIPT = Known(
 def default_args(model: str | PreTrainedModel | PeftModel) -> GRPOConfig:
     name = model if isinstance(model, str) else model.config.name_or_path
     return GRPOConfig(output_dir=name.rpartition("/")[2] + "-GRPO")
+
+
+def require_settings(args: GRPOConfig) -> None:
+    """Refuses the config of another trainer, and a release that lacks a setting which the plug-in follows."""
+    if not isinstance(args, GRPOConfig):
+        raise TypeError(
+            f"FocusTrainer replaces GRPOTrainer and needs a GRPOConfig, but args is a {type(args).__name__}. "
+            "For asynchronous training or score centering, use another trainer: see `focus help reference/trainers`"
+        )
+    _releases.require(_releases.TRL, _releases.Names(args, KNOWN.followed_names(*_ARGUMENTS)))
 
 
 def is_script(more: Mapping[str, object]) -> bool:

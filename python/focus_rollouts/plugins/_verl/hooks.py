@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING, Protocol
 
 from verl.utils.debug import marked_timer
 
+from .. import _releases
 from .._jobfile import refuse
 from .._player import Player
 from .images import image_problems
 from .packs import Packs
 from .updates import HasUpdates, critic_problems
+from .uses import of_trainer
 
 if TYPE_CHECKING:
     from transfer_queue import KVBatchMeta
@@ -57,6 +59,7 @@ def install(trainer_class: type[PPOTrainer], manager_class: type[Manager]) -> No
     ) -> object:
         if not isinstance(agent_loop_manager, manager_class):
             return fit(trainer, agent_loop_manager, *args, **more)
+        _releases.require(_releases.VERL, *of_trainer(trainer, agent_loop_manager))
         refuse("verl", image_problems(trainer, agent_loop_manager._player.file))
         if agent_loop_manager._player.file.split:  # Only now are the ranks of the workers known.
             refuse("verl", critic_problems(trainer))

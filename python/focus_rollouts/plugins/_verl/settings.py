@@ -60,6 +60,7 @@ KNOWN = Known(
     followed=f"""
         focus
         {_ROLLOUT}: n temperature top_k top_p prompt_length response_length max_model_len agent.agent_loop_manager_class enable_rollout_routing_replay
+            topk_log_probs
         {_ACTOR}: *router_replay.mode
         {_ROLLOUT}.val_kwargs: n temperature top_k top_p
         actor_rollout_ref.model: path tokenizer_path lora_rank lora
@@ -90,7 +91,7 @@ KNOWN = Known(
             image_patch_size image_key video_key audio_key
         algorithm: kl_penalty kl_ctrl pf_ppo
         algorithm.filter_groups: max_num_gen_batches max_inflight_gen_batches
-        algorithm.rollout_correction: rollout_is_threshold rollout_rs_threshold rollout_is_batch_normalize bypass_mode loss_type
+        algorithm.rollout_correction: rollout_is_threshold rollout_rs_threshold rollout_is_batch_normalize bypass_mode loss_type score_centering
         reward: num_workers custom_reward_function.name reward_manager.module.name reward_model sandbox_fusion
         {_BUFFER}: log
         skip: *.dump_dir *.steps *.action
@@ -135,10 +136,6 @@ KNOWN = Known(
         ),
         Only(f"{_ROLLOUT}: do_sample repetition_penalty", "focus does not sample with it; remove it", [1]),
         Only(f"{_ROLLOUT}: ignore_eos over_sample_rate", "focus does not sample with it; remove it"),
-        Only(
-            f"{_ROLLOUT}.topk_log_probs *.rollout_correction.score_centering",
-            "score centering needs the logprobs of the likeliest tokens, which focus does not record; remove it",
-        ),
         Only(
             f"{_ROLLOUT}.external_kv_cache_invalidation",
             "the requests of focus have no salt, so they could get the cache of older weights; set it to reset",
@@ -280,6 +277,20 @@ def _asynchronous_problems(settings: Mapping[str, Any], file: JobFile) -> dict[s
     }
 
 
+def _centering_problems(settings: Mapping[str, Any]) -> dict[str, object]:
+    """verl 0.10 checks the other settings of score centering itself, and starts vLLM with enough `max_logprobs`."""
+    names = (
+        f"{_ROLLOUT}.topk_log_probs",
+        f"{_CORRECTION}.score_centering",
+        f"{_ACTOR}.policy_loss.rollout_correction.score_centering",
+    )
+    is_too_old = not _releases.is_at_least(_releases.VERL[0], (0, 10))
+    return {
+        f"{name} needs verl 0.10 or later: upgrade verl, or remove it": is_too_old and settings.get(name)
+        for name in names
+    }
+
+
 def split_batch_problems(config: DictConfig) -> dict[str, object]:
     """Returns the settings that do not work if a rollout has several training sequences, for `refuse`.
 
@@ -370,13 +381,15 @@ def follow(settings: Mapping[str, Any], file: JobFile, defaults: Defaults) -> di
     how = Sampling(1, None, *(settings[f"{_ROLLOUT}.{key}"] for key in ("temperature", "top_p", "top_k")))
     by_token = "set algorithm.rollout_correction.rollout_is and rollout_rs to a mode of single tokens"
     routes = settings.get(f"{_ROLLOUT}.enable_rollout_routing_replay")
+    top = settings.get(f"{_ROLLOUT}.topk_log_probs") or 0
     modes = {
         value for name, value in settings.items() if name.startswith(_ACTOR) and name.endswith("router_replay.mode")
     }
     return (
         found
         | _asynchronous_problems(settings, file)
-        | file.follow_arrays(how, None, routes, "verl takes none, so remove it from `arrays`")
+        | _centering_problems(settings)
+        | file.follow_arrays(how, None, routes, "verl takes none, so remove it from `arrays`", top=top)
         | {
             f"router_replay.mode=R3 needs the experts of the servers: set {_ROLLOUT}.enable_rollout_routing_replay=True": "R3"
             in modes

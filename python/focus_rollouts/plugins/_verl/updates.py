@@ -98,6 +98,7 @@ class Updates:
         self, trainer: PPOTrainer, batch: KVBatchMeta, usual: Callable[[KVBatchMeta], KVBatchMeta]
     ) -> KVBatchMeta:
         """Makes the actor's updates that `balance` has dealt."""
+        loss.allow_padding(trainer)
         if not self._dealt:
             return usual(batch)
         factors = {} if self._is_plain else self._factors(trainer.config.actor_rollout_ref.actor.loss_agg_mode)
