@@ -25,9 +25,8 @@ from plugged import (
     mean_reward,
     without,
 )
-from slime_on_cpu import BatchBuilder, converted, parsed, parser, plugin
+from slime_on_cpu import BatchBuilder, converted, loss, megatron, parsed, parser, plugin
 from slime_servers import Engine, Router
-from theirs import load
 from transformers import AutoTokenizer
 
 with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
@@ -201,12 +200,8 @@ class SlimePluginTest(SlimeRoundTest):
         self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
         out = converted(args, samples)
         tensorize_rollout_data_for_training(out)
-        mpu = mock.Mock(
-            **{"get_context_parallel_world_size.return_value": 1, "get_tensor_model_parallel_rank.return_value": 0}
-        )
-        keep_mask = load(
-            "slime/backends/megatron_utils/loss.py", "_build_topp_keep_mask", "_fill_topp_mask_rows", mpu=mpu
-        )._build_topp_keep_mask
+        self.enterContext(megatron(1))
+        keep_mask = loss._build_topp_keep_mask
         self.assertEqual({bool(mask.any()) for mask in out["loss_masks"]}, {False, True})
         for ids, mask, experts, *sets in zip(
             *(
@@ -237,9 +232,7 @@ class SlimePluginTest(SlimeRoundTest):
         out = converted(args, samples)
         tensorize_rollout_data_for_training(out)
         advantages = [torch.zeros(len(mask)) for mask in out["loss_masks"]]
-        load("slime/backends/megatron_utils/loss.py", "apply_opd_kl_to_advantages").apply_opd_kl_to_advantages(
-            args, out, advantages, out["rollout_log_probs"]
-        )
+        loss.apply_opd_kl_to_advantages(args, out, advantages, out["rollout_log_probs"])
         self.assertLess(torch.cat(out["teacher_log_probs"]).min(), -1)
         self.assertLess(torch.cat(advantages).abs().max(), 1e-3)  # the teacher is the same model
 

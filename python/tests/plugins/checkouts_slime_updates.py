@@ -35,6 +35,7 @@ class SlimeContractTest(Contract, SlimeRoundTest):
         pathlib.Path(args.prompt_data).write_text("\n".join(json.dumps({"text": task["prompt"]}) for task in TASKS))
         vars(args).update(
             hf_checkpoint=folder,
+            rollout_temperature=1.0,  # as in the plain computation
             rollout_batch_size=len(TASKS),
             global_batch_size=len(TASKS) * SIZE // case.updates,
             use_dynamic_batch_size=case.updates == 2,  # so both kinds of micro-batches run
