@@ -275,9 +275,10 @@ def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:
             name in of_row and len(of_row[name]) < len(path.row["token_ids"]) for of_row, (path, _) in zip(found, part)
         )
         places = [np.arange(shared, len(path.ids)) if inputs else path.trained for path, shared in part]
-        out[name] = _joined(
-            [_taken(of_row.get(name), at) for of_row, at in zip(found, places)], [len(at) for at in places]
-        )
+        parts = [_taken(of_row.get(name), at) for of_row, at in zip(found, places)]
+        if name == "top_logprobs":  # The sequence of a greedy fold has none, and NaN would spoil a masked sum.
+            parts = [np.empty((len(at), 0), np.float32) if one is None else one for one, at in zip(parts, places)]
+        out[name] = _joined(parts, [len(at) for at in places])
     return out
 
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/cmd/internal/job"
 	"focus/cmd/internal/training"
 	"focus/dataset"
-	"focus/internal/testkit/backendtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"

@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cluster/queue"
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/cmd/internal/job"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/config"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/cmd/internal/job"
 	"focus/internal/batch/tally"
-	"focus/internal/testkit/backendtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/rollout"

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/cmd/internal/job"
 	"focus/internal/config"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

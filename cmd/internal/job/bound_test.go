@@ -15,12 +15,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/env"
 	"focus/env/calculator"
 	"focus/env/reward"
 	"focus/internal/batch/tally"
 	"focus/internal/config"
-	"focus/internal/testkit/backendtest"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"

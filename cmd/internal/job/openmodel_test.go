@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/internal/batch/rundir"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/cmd/internal/job"
 	"focus/internal/config"
 	"focus/internal/host/ctxsync"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"

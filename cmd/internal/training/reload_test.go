@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/internal/client/weightfiles"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/rollout"
 )

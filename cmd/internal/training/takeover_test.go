@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/cmd/internal/job"
 	"focus/internal/batch/rundir"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 )
 

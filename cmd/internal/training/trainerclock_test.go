@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/internal/batch/rundir"
 	"focus/internal/batch/tally"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/testkit/backendtest"
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -97,35 +97,48 @@ func vllmSampledTop(r *reply, _ *Request, add func([]logprobs.Candidate)) error 
 }
 
 // generateSampledTop reads items of the form {…,"top_logprobs":[{"token_id":17,"logprob":-0.25,"rank":1},…]}.
-func generateSampledTop(r *reply, _ *Request, add func([]logprobs.Candidate)) error {
+func generateSampledTop(r *reply, o *Request, add func([]logprobs.Candidate)) error {
 	return eachRow(r.tops, add, func(s *scan, row []logprobs.Candidate) []logprobs.Candidate {
 		s.fields(func(key []byte) {
 			if string(key) != "top_logprobs" {
 				s.skip()
 				return
 			}
-			s.items(func() { row = append(row, s.generateCandidate()) })
+			k := o.Sampling.TopLogprobs
+			isBeyond := false
+			s.items(func() {
+				c, rank := s.generateCandidate()
+				row = append(row, c)
+				isBeyond = isBeyond || rank > float32(k)
+			})
+			// Some releases cut the list to k entries after they have put the sampled token first. The set then depends
+			// on the draw, which would bias score centering.
+			if isBeyond && len(row) <= k {
+				s.fail("the most likely tokens, but the sampled one has replaced the last of them (use vLLM 0.36 or newer)")
+			}
 		})
 		return row
 	})
 }
 
-func (s *scan) generateCandidate() logprobs.Candidate {
-	c := logprobs.Candidate{ID: -1, Logprob: unknownLogprob}
+func (s *scan) generateCandidate() (c logprobs.Candidate, rank float32) {
+	c = logprobs.Candidate{ID: -1, Logprob: unknownLogprob}
 	s.fields(func(key []byte) {
 		switch string(key) {
 		case "token_id":
 			c.ID = s.id()
 		case "logprob":
 			c.Logprob = s.float()
+		case "rank":
+			rank = s.float() // it can be null
 		default:
 			s.skip()
 		}
 	})
 	if c.ID < 0 {
-		s.fail("a token_id in each entry")
+		s.fail("a token_id in each entry (use vLLM 0.36 or newer)")
 	}
-	return c
+	return c, rank
 }
 
 // needsMaskLogprobs reports whether SGLang must take the top logprobs from the sampling mask. Its output_top_logprobs

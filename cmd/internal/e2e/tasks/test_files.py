@@ -141,10 +141,12 @@ class Files(unittest.TestCase):
             with self.subTest(name):
                 write(str(self.dir / name))
                 self.check(ROWS, self.dir / name)
-        for separator, encoding in ((",", "utf-8-sig"), (";", "cp1252"), ("\t", "utf-16")):
+        for separator, encoding in ((",", "utf-8-sig"), (";", "utf-8"), ("\t", "utf-16")):
             with self.subTest(encoding):
                 frame.to_csv(self.dir / "csv", sep=separator, encoding=encoding)
                 self.check(ROWS, self.dir / "csv", json_columns=["prompt", "weight", "extra"])
+        frame.to_csv(self.dir / "csv", sep=";", encoding="cp1252")
+        self.assertIn(b"line 2 is not UTF-8", self.focus(self.dir / "csv").stderr)
 
     def test_json_columns(self):
         rows = [

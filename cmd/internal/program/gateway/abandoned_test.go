@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd/internal/e2e/backendtest"
 	"focus/internal/fault/blame"
 	"focus/internal/host/pausetime"
-	"focus/internal/testkit/backendtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
