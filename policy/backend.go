@@ -14,7 +14,7 @@ import (
 // A backend that has only some of the methods embeds [UnimplementedBackend]. A wrapper embeds the Backend that it wraps,
 // and overrides what it changes.
 //
-// The calls come in this order:
+// The usual order of the calls is:
 //
 //  1. [Abilities.Probe].
 //  2. Before the first request: GuardUpdates, and then Train in a training, FixWeights for a teacher, or Inherit in a
@@ -26,6 +26,10 @@ import (
 //     UpdateMetrics then describes the update.
 //  4. Between updates, and never during a Pause: Restarted, and Reload if that has named a server.
 //  5. [Abilities.Close].
+//
+// LoadWeights can also come before the probe and before GuardUpdates, because a server that was left paused would not
+// answer a probe: a resumed job repeats an update that was cut off, and `focus weights` probes nothing. SetVersion also
+// comes without a Pause before the first request, to name the weights with which a training or a worker begins.
 //
 // Servers, Samplers, Lineage, PausedTime and Share may be called at any time after the probe.
 type Backend interface {
@@ -69,9 +73,9 @@ type Backend interface {
 	// error of an outage, and a later call has the result.
 	Reload(ctx context.Context, checkpoint string, unchanged func() error) error
 
-	// Servers returns the state and the counts of each server, also of those that have left. The result is nil only
-	// for a backend that manages no servers, such as the local engine.
-	Servers() []Server
+	// Servers returns the state and the counts of each server, also of those that have left. managed is false for a
+	// backend that never has servers, such as the local engine. It stays true while the list is empty.
+	Servers() (servers []Server, managed bool)
 	// Samplers returns the servers that get work, for the tests of focus doctor. After nil, it tests the policy itself.
 	Samplers(ctx context.Context) []sampler.Server
 	// Lineage returns what the policy knows about the weights of its servers.
@@ -95,7 +99,16 @@ func (a Abilities) Control() Backend {
 }
 
 // HasServers reports whether the policy manages servers, also if it has none at the moment.
-func (a Abilities) HasServers() bool { return a.Control().Servers() != nil }
+func (a Abilities) HasServers() bool {
+	_, managed := a.Control().Servers()
+	return managed
+}
+
+// ListServers returns the list of [Backend.Servers].
+func (a Abilities) ListServers() []Server {
+	servers, _ := a.Control().Servers()
+	return servers
+}
 
 // UnimplementedBackend is a [Backend] that can do nothing. Embed it, and write the methods that your policy has.
 type UnimplementedBackend struct{}
@@ -142,8 +155,8 @@ func (UnimplementedBackend) Reload(context.Context, string, func() error) error 
 	return ErrUnimplemented
 }
 
-// Servers returns nil.
-func (UnimplementedBackend) Servers() []Server { return nil }
+// Servers says that the backend manages none.
+func (UnimplementedBackend) Servers() (servers []Server, managed bool) { return nil, false }
 
 // Samplers returns nil.
 func (UnimplementedBackend) Samplers(context.Context) []sampler.Server { return nil }

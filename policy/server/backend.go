@@ -45,7 +45,7 @@ func (b backend) Reload(ctx context.Context, folder string, unchanged func() err
 	return b.p.loader.reload(ctx, folder, unchanged)
 }
 
-func (b backend) Servers() []policy.Server { return b.p.Servers() }
+func (b backend) Servers() (servers []policy.Server, managed bool) { return b.p.Servers(), true }
 
 func (b backend) Samplers(ctx context.Context) []sampler.Server { return b.p.prober.samplers(ctx) }
 

@@ -42,7 +42,7 @@ func (p *Policy) Stats() Stats {
 func (f *fleet) servers() []policy.Server {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	servers := make([]policy.Server, 0, len(f.ledger.replicas)) // nil would stand for a policy without servers
+	servers := make([]policy.Server, 0, len(f.ledger.replicas))
 	for _, r := range f.ledger.replicas {
 		w, label := f.served.newest.Load(), r.observed.Name
 		if w.training != nil && w.unproven(r) == nil {

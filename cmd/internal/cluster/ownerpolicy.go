@@ -61,7 +61,7 @@ func (b ownerBackend) SetVersion(v rollout.PolicyVersion) error {
 
 func (b ownerBackend) CheckUpdate() error {
 	err := b.Backend.CheckUpdate()
-	if b.Servers() != nil {
+	if _, managed := b.Servers(); managed {
 		b.announce(b.version()) // a server that fails the check loses its proof
 	}
 	return err
@@ -94,7 +94,7 @@ func (b ownerBackend) LoadWeights(ctx context.Context, folder string, v rollout.
 		return err
 	}
 	// Servers have the weights now, and the workers need only their name.
-	if b.Servers() != nil {
+	if _, managed := b.Servers(); managed {
 		b.announce(v)
 		return nil
 	}
@@ -156,7 +156,8 @@ func (t trained) applyTo(backend policy.Backend, host string) error {
 	maps.DeleteFunc(l.Training.Proofs, func(url, _ string) bool { return host != t.Host && local.MatchString(url) })
 	backend.Inherit(l)
 	var urls []string
-	for _, s := range backend.Servers() {
+	servers, _ := backend.Servers()
+	for _, s := range servers {
 		if s.State == policy.ServerLeft {
 			continue
 		}

@@ -170,7 +170,7 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 		p.Waiting = n
 		p.Waited = time.Since(longest.Since).Seconds()
 	}
-	p.Servers = l.Model.Can.Control().Servers()
+	p.Servers = l.Model.Can.ListServers()
 	if l.Model.Can.Rewrites != nil {
 		p.Rewrites = l.Model.Can.Rewrites()
 	}

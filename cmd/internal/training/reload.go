@@ -42,7 +42,7 @@ func (s *Session) reloadRestarted(ctx context.Context) bool {
 	idle := func(server policy.Server) bool {
 		return server.State != policy.ServerUp && server.State != policy.ServerLeft
 	}
-	if !slices.ContainsFunc(s.backend().Servers(), idle) {
+	if !slices.ContainsFunc(s.run.Model.Can.ListServers(), idle) {
 		s.noteLostWeights(nil)
 		return true
 	}

@@ -51,7 +51,7 @@ func (s *Session) addSeconds(step *rundir.Step, groups []*group, began time.Time
 
 // takeBound says what has limited the job since the last batch, and begins to measure anew. The caller holds the lock.
 func (s *Session) takeBound(seconds tally.Account) tally.Bound {
-	parts := s.run.Parts(s.backend().Servers())
+	parts := s.run.Parts(s.run.Model.Can.ListServers())
 	parts.Disk = s.disk()
 	bound := s.spent.Bound(parts, seconds)
 	s.spent = tally.Spent{}

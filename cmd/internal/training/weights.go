@@ -390,8 +390,8 @@ func (s *Session) adoptMoved(m Moved) error {
 
 // checkServers returns an error if no server is known to have the new weights: each is stale, or has left.
 func (s *Session) checkServers() error {
-	servers := s.backend().Servers()
-	if servers == nil {
+	servers, managed := s.backend().Servers()
+	if !managed {
 		return nil
 	}
 	var stale []string

@@ -97,7 +97,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	defer e.govern(ctx)()
 	started := events.Started{Load: e.load}
 	if can := c.Policy.Abilities(); can.HasServers() {
-		started.Servers = can.Backend.Servers
+		started.Servers = can.ListServers
 	}
 	e.observer().Observe(started)
 	defer e.observer().Observe(events.Ended{})

@@ -79,7 +79,7 @@ func (e *engine) govern(ctx context.Context) (end func()) {
 		return func() {}
 	}
 	g := &governor{
-		engine: e, servers: can.Backend.Servers, wake: make(chan struct{}, 1), nextGrowth: time.Now().Add(growEvery),
+		engine: e, servers: can.ListServers, wake: make(chan struct{}, 1), nextGrowth: time.Now().Add(growEvery),
 		rule: concurrency.Rule{Least: e.Concurrency, Environment: e.Growth.Environment, GroupSize: e.Strategy.Rollouts},
 		room: room{weight: e.Growth.Weight, busiest: e.Concurrency},
 	}

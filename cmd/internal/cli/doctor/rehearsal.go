@@ -169,7 +169,7 @@ func doubtsUpdate(w notice.Warning) bool {
 
 // checkReplicas fails for each server that gets no work, because it could join the real job untested.
 func (r *Rehearsal) checkReplicas(can policy.Abilities) {
-	for _, s := range can.Control().Servers() {
+	for _, s := range can.ListServers() {
 		if s.State != policy.ServerUp && s.State != policy.ServerLeft {
 			r.fail("replica", fmt.Sprintf("%s is %s: %s", s.URL, s.State, s.Reason), "fix it, or take it out of the job")
 		}

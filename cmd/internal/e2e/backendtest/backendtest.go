@@ -21,9 +21,10 @@ type Funcs struct {
 	UpdateMetrics func() map[string]float64
 	Restarted     func(ctx context.Context) []string
 	Reload        func(ctx context.Context, folder string, unchanged func() error) error
-	Servers       func() []policy.Server
 	Lineage       func() policy.Lineage
 	Share         func(part float64, byURL map[string]float64)
+	// Servers is nil at first. If a test sets it, the backend manages the servers that it returns.
+	Servers func() []policy.Server
 	// SetVersion is nil at first. If a test sets it, the method calls it and returns nil.
 	SetVersion func(rollout.PolicyVersion)
 	// PausedTime is the clock that the method returns.
@@ -44,7 +45,6 @@ func Override(can *policy.Abilities) *Funcs {
 		UpdateMetrics: b.UpdateMetrics,
 		Restarted:     b.Restarted,
 		Reload:        b.Reload,
-		Servers:       b.Servers,
 		Lineage:       b.Lineage,
 		Share:         b.Share,
 		PausedTime:    b.PausedTime(),
@@ -82,7 +82,12 @@ func (w wrapper) Reload(ctx context.Context, folder string, unchanged func() err
 	return w.f.Reload(ctx, folder, unchanged)
 }
 
-func (w wrapper) Servers() []policy.Server { return w.f.Servers() }
+func (w wrapper) Servers() (servers []policy.Server, managed bool) {
+	if w.f.Servers == nil {
+		return w.Backend.Servers()
+	}
+	return w.f.Servers(), true
+}
 
 func (w wrapper) Lineage() policy.Lineage { return w.f.Lineage() }
 
