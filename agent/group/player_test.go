@@ -192,7 +192,9 @@ func TestABudgetWithoutRoomForOneExpansionIsRefused(t *testing.T) {
 		_, err := tree.Expand(search.Fork{From: tree.Root.Times(2)})
 		return err
 	}
-	for _, s := range []search.Strategy{builtIn, search.Func{Run: run, Budget: small, PlannedRollouts: 2}.Strategy()} {
+	ofPass := search.Group{Size: 2}.Strategy()
+	ofPass.Passes = []search.Pass{{Allocator: search.Roots{Count: 2}, Budget: search.Cost{Turns: 1}}}
+	for _, s := range []search.Strategy{builtIn, ofPass, search.Func{Run: run, Budget: small, PlannedRollouts: 2}.Strategy()} {
 		c := sums()
 		c.Search = s
 		_, err := must(group.New(t.Context(), c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0))

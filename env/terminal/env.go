@@ -15,6 +15,7 @@ import (
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/throttle"
+	"focus/internal/resume/replies"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -47,7 +48,7 @@ type Env struct {
 	removing  sync.WaitGroup
 
 	mu     sync.Mutex
-	groups map[rollout.TaskID]*group
+	groups map[replies.Scope]*group
 	// finished says that at least one task has been finished in this process.
 	finished bool
 }
@@ -60,7 +61,7 @@ func New(c Config, job Job) (_ *Env, err error) {
 	c = c.withDefaults()
 	e := &Env{
 		config: c, job: job, fenced: c.Fenced != nil && *c.Fenced, maxSaved: maxSaved,
-		slots: semaphore.NewWeighted(int64(c.Parallel)), groups: map[rollout.TaskID]*group{},
+		slots: semaphore.NewWeighted(int64(c.Parallel)), groups: map[replies.Scope]*group{},
 		runner: &termtask.Runner{Keep: c.Keep, AllowHacks: c.AllowHacks},
 	}
 	schema := bashSchema

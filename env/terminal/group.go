@@ -36,10 +36,10 @@ type group struct {
 
 // groupOf returns the group of a task. log is nil outside a run.
 func (e *Env) groupOf(task rollout.Task, log *replies.Answers) (*group, error) {
-	key := task.Key()
+	key := log.Scope()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if g := e.groups[key]; g != nil && log != nil {
+	if g := e.groups[key]; g != nil {
 		return g, nil
 	}
 	t, err := e.read(task)

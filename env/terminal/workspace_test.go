@@ -139,6 +139,22 @@ func TestSnapshotsOutliveTheProcessUntilAllTasksAreFinished(t *testing.T) {
 	}
 }
 
+func TestTwoLogsShareNoGroup(t *testing.T) {
+	e := opened(t, Config{}, t.TempDir())
+	groupIn := func(log *replies.Log, branch string) *group {
+		g, err := e.groupOf(taskOf(needsFile), log.Answers(t.Context(), "a", branch))
+		require.NoError(t, err)
+		return g
+	}
+	first, second := replies.InMemory(), replies.InMemory()
+	ends, stays := groupIn(first, "0"), groupIn(second, "0")
+	require.NotSame(t, ends, stays)
+	first.Finish("a")
+	require.Same(t, stays, groupIn(second, "1"))
+	second.Forget("a")
+	require.Empty(t, e.groups)
+}
+
 // After a standstill of focus the rollout is repeated, and must not find the command's timeout in the log.
 func TestADoubtfulAnswerIsNotLogged(t *testing.T) {
 	dir := t.TempDir()

@@ -251,7 +251,8 @@ func (e *engine) complete(a *openGroup) {
 	delete(e.open, a)
 	a.breaker.Groups++
 	tree := a.search.Tree()
-	a.observer.Observe(events.Completed{})
+	starved, _ := a.search.Starved()
+	a.observer.Observe(events.Completed{Starved: starved})
 	switch f := cmp.Or(a.judgeOutage, a.creditFailure, a.failure(tree), a.judgeFailure); {
 	case cancelled(tree):
 		e.drop(a)

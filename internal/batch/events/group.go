@@ -122,7 +122,10 @@ type Credited struct {
 }
 
 // Completed says that nothing more is played or scored for the group. It can still be dropped. The tree may be read.
-type Completed struct{}
+type Completed struct {
+	// Starved is the limit of a budget that had no room for the first expansion, or is empty.
+	Starved string
+}
 
 // Timed has the wall time of each rollout, by the node at which it has ended. The tree may be read.
 type Timed map[int32]rollout.Seconds

@@ -152,8 +152,23 @@ func (a *Answers) CountReplayed(t *rollout.Turn) {
 	a.log.replayed.Add(1)
 }
 
-// AtEnd calls f when the task is finished or forgotten, unless the run is being stopped then. f must not wait,
-// and must not use the log. a must not be nil.
+// Scope is one task in one log. It is the key for what the rollouts of a task share until [Answers.AtEnd], because two
+// logs can play the same task at once.
+type Scope struct {
+	log  *Log
+	task rollout.TaskID
+}
+
+// Scope returns the same value for all branches of a task, and the zero Scope outside a run.
+func (a *Answers) Scope() Scope {
+	if a == nil {
+		return Scope{}
+	}
+	return Scope{a.log, a.task}
+}
+
+// AtEnd calls f when the task is finished or forgotten, unless the run is being stopped then and can be resumed. f must
+// not wait, and must not use the log. a must not be nil.
 func (a *Answers) AtEnd(f func()) {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
@@ -161,7 +176,7 @@ func (a *Answers) AtEnd(f func()) {
 		a.log.ends = map[rollout.TaskID][]func(){}
 	}
 	a.log.ends[a.task] = append(a.log.ends[a.task], func() {
-		if a.stopped() == nil {
+		if a.log.inMemory || a.stopped() == nil {
 			f()
 		}
 	})
