@@ -113,3 +113,31 @@ func TestPlayAlwaysEndsItsTask(t *testing.T) {
 		})
 	}
 }
+
+// forwarder wraps a search without embedding it.
+type forwarder struct{ inner search.Func }
+
+func (forwarder) Name() string                          { return "forwarder" }
+func (f forwarder) Traits() search.Traits               { return f.inner.Traits() }
+func (f forwarder) Open(v *search.View) search.Selector { return f.inner.Open(v) }
+
+type withoutTraits struct{ forwarder }
+
+func (withoutTraits) Traits() search.Traits { return search.Traits{} }
+
+func TestAWrapperMayForwardToAFunc(t *testing.T) {
+	own := search.Func{PlannedRollouts: 2, Run: func(_ context.Context, tree *search.FuncTree) error {
+		_, err := tree.Expand(search.Fork{From: tree.Root.Times(2)})
+		return err
+	}}
+	play := func(wrapper search.Allocator) (*search.Tree, error) {
+		s := own.Strategy()
+		s.Passes[0].Allocator = wrapper
+		c := sums()
+		c.Search = s
+		return must(group.New(t.Context(), c)).Play(t.Context(), c.Agent.Env.Abilities().Task(1, 0))
+	}
+	require.Len(t, must(play(forwarder{own})).Node(search.Root).Children(), 2)
+	_, err := play(withoutTraits{forwarder{own}})
+	require.ErrorContains(t, err, "lacks its traits")
+}

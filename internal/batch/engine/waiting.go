@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"fmt"
 
 	"focus/agent"
 	"focus/internal/resume/outside"
@@ -12,10 +13,14 @@ import (
 // serveWaiting starts the work for which a search waits, if any: the next round of a user's code, or the
 // search for mistakes.
 func (e *engine) serveWaiting(ctx context.Context, a *openGroup) {
+	_, isBareFunc := a.search.Waiting().(*search.FuncRun)
 	switch {
 	case a.search.Waiting() == nil || e.gaveUp != nil:
 	case a.planner != nil:
 		e.plan(ctx, a)
+	case isBareFunc:
+		// Only the traits tell, before a tree is opened, whether the function reads rewards or needs a memory.
+		e.gaveUp = fmt.Errorf("search %s: the allocator opens a search.Func, but lacks its traits: let its method Traits begin with those of the Func", e.Strategy.Name)
 	default:
 		e.findMistakes(ctx, a)
 	}

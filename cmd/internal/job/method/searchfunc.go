@@ -17,7 +17,7 @@ type funcSearch struct {
 	stateKey
 }
 
-// AdoptFunc wraps the allocator of s so that the engine can run it, if that allocator is or embeds a [search.Func].
+// AdoptFunc wraps the allocator of s so that the engine can run it, if that allocator is or wraps a [search.Func].
 // It returns any other strategy unchanged.
 func (j *Job) AdoptFunc(s search.Strategy) (search.Strategy, error) {
 	s, own, err := wiring.AdoptFunc(s, j.warnings())
