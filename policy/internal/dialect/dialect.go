@@ -151,6 +151,7 @@ func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) 
 	r.experts = decodedExperts{}
 	r.scores = nil
 	r.tops = nil
+	r.packedTop = packedTop{}
 	r.sets = nil
 	r.setLogprobs = nil
 	return part, c.BadReply(err)

@@ -27,6 +27,8 @@ type reply struct {
 	experts                     decodedExperts
 	// tops is the JSON of the list that has the most likely ids of each position.
 	tops []byte
+	// packedTop takes the place of tops with the SGLang of slime.
+	packedTop packedTop
 	// sets and setLogprobs are the JSON of the sampling mask and of the logprobs that belong to it.
 	sets, setLogprobs []byte
 	// These are the token counts in the reply's field usage. A missing count is -1.

@@ -153,6 +153,9 @@ func sglangSampledTop(r *reply, o *Request, add func([]logprobs.Candidate)) erro
 	if o.needsMaskLogprobs() {
 		return sglangMaskLogprobs(r, add)
 	}
+	if r.packedTop.IDs != nil {
+		return r.packedTop.eachRow(add)
+	}
 	return eachRow(r.tops, add, func(s *scan, row []logprobs.Candidate) []logprobs.Candidate {
 		s.items(func() { row = append(row, s.triple()) })
 		return row

@@ -37,6 +37,12 @@ func (r *reply) meta(s *scan, key []byte) {
 		r.scores = s.b[start:s.i]
 	case "output_top_logprobs":
 		r.tops = s.raw()
+	case "output_topk_token_ids":
+		r.packedTop.IDs = s.raw()
+	case "output_topk_log_probs":
+		r.packedTop.Logprobs = s.raw()
+	case "output_topk_shape":
+		r.packedTop.Shape = s.raw()
 	case "output_token_sampling_mask":
 		r.sets = s.raw()
 	case "output_token_sampling_logprobs":
@@ -106,12 +112,23 @@ func sglangTop(body []byte) (map[string]float64, error) {
 	var got struct {
 		Meta struct {
 			Top [][][2]float64 `json:"output_top_logprobs"`
+			packedTop
 		} `json:"meta_info"`
 	}
-	if err := json.Unmarshal(body, &got); err != nil || len(got.Meta.Top) == 0 {
+	if err := json.Unmarshal(body, &got); err != nil || len(got.Meta.Top) == 0 && got.Meta.IDs == nil {
 		return nil, err
 	}
 	top := map[string]float64{}
+	if got.Meta.IDs != nil {
+		return top, got.Meta.eachRow(func(row []logprobs.Candidate) {
+			if len(top) > 0 {
+				return // only the first token counts
+			}
+			for _, c := range row {
+				top[strconv.Itoa(int(c.ID))] = float64(c.Logprob)
+			}
+		})
+	}
 	for _, entry := range got.Meta.Top[0] {
 		top[strconv.Itoa(int(entry[1]))] = entry[0]
 	}
