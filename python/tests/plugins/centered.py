@@ -17,7 +17,7 @@ class Centered(off_policy.Oracles):
     def table(self, weights, row):
         """Returns for each trained token of a row the logprobs of the whole vocabulary."""
         ids = torch.tensor(row["token_ids"])
-        logits = torch.func.functional_call(self.model, dict(weights), ids[None], tie_weights=False).logits
+        logits = torch.func.functional_call(self.model, dict(weights), ids[None]).logits
         return logits[0, trained(row) - 1].log_softmax(-1)
 
     def distributions(self, row, logprobs):
