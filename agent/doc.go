@@ -41,7 +41,7 @@
 // The budget:
 //
 //   - A whole reply costs one step, and so does a fold. Segments and the final answer cost none.
-//   - A manager is free if its folds need no step; see [contexts.WithoutStep] and [contexts.Schedule].
+//   - A manager is free if its folds need no step; see [contexts.WithoutStep] and [contexts.Abilities].
 //   - A reply may have the least of MaxTokens and of what the rollout, the training sequence (MaxResponseTokens) and
 //     the window have left. Without MaxTokens, only the others count. The environment also gets a reply that one of
 //     them has cut.
@@ -59,7 +59,7 @@
 //   - When no step is left, only the trigger of a free manager counts. A tight context is still folded.
 //   - In the second half of MaxRolloutTokens, a summary whose notes could be cut waits until the context is full.
 //   - A tight window is folded again only when half of the room that this manager left last time is used.
-//   - Inside a reply, only the trigger of a manager with [contexts.Schedule].InReply counts. The reply keeps its step.
+//   - Inside a reply, only the trigger of a manager with [contexts.Abilities].InReply counts. The reply keeps its step.
 //   - A manager can choose a fold early, as a [contexts.Plan] (plan.go). Run and Play then send its request in the
 //     background (prefetch.go). The other methods send it when the fold is due, with the same result.
 //

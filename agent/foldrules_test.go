@@ -255,7 +255,14 @@ func TestWhichFoldsAReplayCannotRepeat(t *testing.T) {
 // withoutAbilities has none of the functions that [contexts.Base] gives.
 type withoutAbilities struct{ contexts.Manager }
 
-func (withoutAbilities) Abilities() contexts.Abilities { return contexts.Abilities{Compacts: true} }
+func (withoutAbilities) Abilities() contexts.Abilities {
+	can := contexts.Base{}.Abilities()
+	can.Compacts = true
+	can.CheckPolicy, can.Initialize = nil, nil
+	can.Relieve, can.MustRelieve = nil, nil
+	can.TokenLimit = nil
+	return can
+}
 
 func TestAManagerWithoutBaseFoldsAndBranches(t *testing.T) {
 	var m withoutAbilities

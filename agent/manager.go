@@ -30,6 +30,8 @@ type compactor struct {
 	foldRules
 	position int
 	can      *contexts.Abilities
+	// wrapsBuiltIn says that a wrapper may edit the messages before a built-in manager gets them.
+	wrapsBuiltIn bool
 }
 
 func abilitiesOf(manager contexts.Manager) *abilities {
@@ -54,13 +56,16 @@ func newCompactor(methods contexts.Compactor, member contexts.Member, position i
 	case can.StepOnlyIfAsked:
 		rules.cost = stepIfAsked
 	}
-	return compactor{Compactor: methods, foldRules: rules, position: position, can: &can}
+	return compactor{Compactor: methods, foldRules: rules, position: position, can: &can, wrapsBuiltIn: can.OnlyAppends != nil && !member.OnlyAppends()}
 }
 
 // managerFault returns an error if a member of a list, or a single manager, would not work as it was written.
 func managerFault(m contexts.Manager) error {
 	if method, step := uncalledMethod(m); method != "" {
 		return fmt.Errorf("the context manager %T has the method %s, which nothing calls: remove or rename it, and give the manager a method Abilities that %s; see `go doc focus/context.Abilities`", m, method, step)
+	}
+	if err := (contexts.Member{Manager: m}).Check(); err != nil {
+		return err
 	}
 	can := m.Abilities()
 	_, compacts := contexts.CompactorOf(m)

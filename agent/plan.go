@@ -29,6 +29,8 @@ type plan struct {
 	from contexts.Compaction
 	// replacesLost says that a rewrite has ended the previous plan.
 	replacesLost bool
+	// waits says that the notes are asked for only when Compact wants them, because a wrapper may hide a part of from.
+	waits bool
 }
 
 // maskedEffect is the [rollout.Rewrite].Effect of a manager that only puts placeholders in the place of observations.
@@ -58,7 +60,7 @@ func (st *step) currentPlan() *plan {
 // isWorthSending reports whether the request for the notes should start in the background now. A manager that rewrites
 // before each reply ends each plan. So after a plan was lost, the next one must first outlast a reply.
 func (p *plan) isWorthSending(s *rollout.State) bool {
-	return !p.replacesLost || s.TurnsTaken() > p.from.Rollout.TurnsTaken()
+	return !p.waits && (!p.replacesLost || s.TurnsTaken() > p.from.Rollout.TurnsTaken())
 }
 
 // planAhead runs before each request for the task. It asks the context managers to plan a fold if none is planned, and
@@ -106,7 +108,7 @@ func (st *step) makePlan(ctx context.Context) error {
 		c.Agent, c.Asked = nil, nil
 		c.State, c.Workspace = nil, nil
 		c.Rollout.Env, c.Rollout.Workspace = nil, nil
-		st.setPlan(&plan{Plan: made, position: m.position, tokens: tokens, from: *c, replacesLost: replacesLost})
+		st.setPlan(&plan{Plan: made, position: m.position, tokens: tokens, from: *c, replacesLost: replacesLost, waits: m.wrapsBuiltIn})
 		return nil
 	}
 	return nil

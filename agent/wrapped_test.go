@@ -424,10 +424,17 @@ func TestAWrapperThatCannotWorkIsRefused(t *testing.T) {
 	}
 }
 
+// alsoDeciding asks the manager that it wraps, and has a rule of its own.
+type alsoDeciding struct{ contexts.Manager }
+
+func (m alsoDeciding) ShouldCompact(s rollout.State, p policy.Prompt, a contexts.Agent) bool {
+	return m.Manager.ShouldCompact(s, p, a) || s.Len() == 1
+}
+
 func TestACompactionThatAManagerCannotMakeStopsTheJob(t *testing.T) {
 	for want, m := range map[string]contexts.Manager{
 		"no Compact method": struct{ contexts.Base }{contexts.Base{Trigger: contexts.Turns{}}},
-		"set Compacts":      decidingLayer{layer{compactingLayer{layer{Manager: contexts.AppendOnly{}}}, "outer", map[string]string{}}},
+		"set Compacts":      alsoDeciding{contexts.AppendOnly{}},
 	} {
 		a := newAgent(t, Config{Policy: scripted.New(echoing), Env: counting{tools: true}, Context: m})
 		_, err := a.Play(t.Context(), Expansion{Task: rollout.Task{ID: "t"}, Branch: "0"})

@@ -147,6 +147,8 @@ func TestAJobWarnsOfAManagerThatNeverCompacts(t *testing.T) {
 		want    string
 	}{
 		{checked(contexts.Combine(deciding{}, contexts.KeepRecent{Keep: 2})), "contexts.KeepRecent never compacts. Set its Trigger"},
+		{compacting{}, "cmd_test.compacting never compacts. Set its Trigger"},
+		{struct{ contexts.Manager }{compacting{}}, "never compacts. Set its Trigger"},
 		{struct{ contexts.Manager }{deciding{}}, ""},
 		{deciding{}, ""},
 		{compacting{contexts.Base{Trigger: contexts.Turns{}}}, ""},

@@ -10,7 +10,8 @@ import (
 )
 
 // Abilities says what a manager can do besides its methods, and by which rules the agent calls it. A function is nil if
-// the manager lacks it. Begin with the value of the manager that you embed or wrap, and change what differs:
+// the manager lacks it. Begin with the value of the manager that you embed or wrap, and change what differs.
+// The agent refuses any other value.
 //
 //	func (m brief) Abilities() contexts.Abilities {
 //		can := m.Base.Abilities()
@@ -33,9 +34,12 @@ type Abilities struct {
 	// says what to change.
 	Rehearse func(ctx context.Context, rs rollout.State, a Agent) error
 
-	// Compacts says that ShouldCompact may return true. It is true for [Base]. For [AppendOnly], [Segments],
-	// [ContextTools] and [Workspace] it is false, unless they have a trigger.
+	// Compacts says that ShouldCompact may return true. [Base] sets it if it has a trigger. A manager with its own
+	// ShouldCompact must set it only if that also calls the ShouldCompact of a manager without a trigger.
 	Compacts bool
+	// OnlyKeepsData says that the manager's own ShouldCompact and Compact only set [Result].Data, so it does not count
+	// as compacting.
+	OnlyKeepsData bool
 	// WhenFull has Compact called if a prompt cannot be sent, although ShouldCompact is false. [Base] sets it if it has
 	// a trigger. WhenTight has it called already if the prompt leaves little room for a reply.
 	WhenFull, WhenTight bool
@@ -83,6 +87,7 @@ type Abilities struct {
 	Members []Member
 
 	// lacksCompact reports whether m is a built-in manager with only the Compact of [Base]. A wrapper may have its own.
+	// It is nil only in a value that a user has made from nothing.
 	lacksCompact func(m Manager) bool
 }
 
@@ -105,7 +110,7 @@ func is[T any](m Manager) bool {
 
 // abilitiesOfNil are the abilities of a nil pointer to a built-in manager. No agent accepts them.
 func abilitiesOfNil(m Manager) Abilities {
-	return Abilities{CheckPolicy: func(policy.Policy) error {
+	return Abilities{lacksCompact: func(Manager) bool { return false }, CheckPolicy: func(policy.Policy) error {
 		return fmt.Errorf("the context manager is a nil %T: check the error of its constructor", m)
 	}}
 }
@@ -113,8 +118,20 @@ func abilitiesOfNil(m Manager) Abilities {
 // Manages reports whether m may remove or replace messages.
 func Manages(m Manager) bool { return len(AbilitiesOf(m).Schemas) > 0 || Compacts(m) }
 
-// Compacts reports whether m may ask for a compaction.
-func Compacts(m Manager) bool { return AbilitiesOf(m).Compacts }
+// Compacts reports whether m may ask for a compaction. If its abilities do not say so, a made-up call of its
+// ShouldCompact shows whether that is its own.
+func Compacts(m Manager) bool {
+	can := AbilitiesOf(m)
+	if can.Compacts || can.WhenFull {
+		return true
+	}
+	return m != nil && !can.OnlyKeepsData && !can.isWithoutCompact(m) && decidesItself(m)
+}
+
+// isWithoutCompact reports whether m, whose abilities these are, is a built-in manager with only the Compact of [Base].
+func (can *Abilities) isWithoutCompact(m Manager) bool {
+	return can.lacksCompact != nil && can.lacksCompact(m)
+}
 
 // CompactorOf returns what the agent calls to let a single manager compact. It returns false if there is nothing to
 // call, because m is a built-in manager that never compacts.
@@ -123,18 +140,16 @@ func CompactorOf(m Manager) (Compactor, bool) {
 	switch {
 	case m == nil:
 		return nil, false
-	case can.lacksCompact == nil:
-		return m, true
-	case can.lacksCompact(m):
+	case can.isWithoutCompact(m):
 		return m, false
-	case can.Compacts:
+	case can.OnlyKeepsData || Compacts(m):
 		return m, true
 	}
 	return undeclared{m}, true
 }
 
-// undeclared is a wrapper of a manager that never compacts, and whose abilities still say so. The job has relied on
-// that, for example to choose how the environment branches. So it stops if the wrapper asks for a compaction.
+// undeclared is a manager that seems never to compact. The job has relied on that, for example to choose how the
+// environment branches. So it stops if the manager asks for a compaction.
 type undeclared struct{ Manager }
 
 func (m undeclared) Compact(ctx context.Context, c Compaction) (Result, error) {

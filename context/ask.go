@@ -72,6 +72,9 @@ func (c *Compaction) QuestionTokens() int {
 // The question may continue the previous one. The turn has the text in Reply.Content, and the logprobs of
 // the sampled ids in Logprobs.
 func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, error) {
+	if isProbe(c.Agent) {
+		return nil, ErrDeclined
+	}
 	leave, err := c.Asked.enter(q.Order)
 	if err != nil {
 		return nil, err
@@ -97,6 +100,9 @@ func (c *Compaction) AskOne(ctx context.Context, q Question) (*rollout.Turn, err
 // Each call has its own seed, and all calls share the budget of the rollout. Goroutines that Compact has started may
 // ask too, and Compact must wait for them. Questions that run at the same time need the order [Parallel].
 func (c *Compaction) Ask(ctx context.Context, earlier []*rollout.Turn, q Question) ([]*rollout.Turn, error) {
+	if isProbe(c.Agent) {
+		return earlier, ErrDeclined
+	}
 	leave, err := c.Asked.enter(q.Order)
 	if err != nil {
 		return earlier, err

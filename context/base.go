@@ -95,13 +95,13 @@ func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, 
 
 // ShouldCompact reports whether the trigger fires.
 func (b Base) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
-	return b.Trigger != nil && b.Trigger.Fires(TriggerInput{Prompt: p.Tokens, State: rs.Env, rollout: new(rs), agent: a})
+	return !noteProbe(a) && b.Trigger != nil && b.Trigger.Fires(TriggerInput{Prompt: p.Tokens, State: rs.Env, rollout: new(rs), agent: a})
 }
 
 // Compact declines a compaction by hand. Any other call stops the job, because the manager has asked for a compaction
 // that it cannot make.
 func (Base) Compact(_ context.Context, c Compaction) (Result, error) {
-	if c.Reason == ReasonManual {
+	if noteProbe(c.Agent) || c.Reason == ReasonManual {
 		return Result{}, ErrDeclined
 	}
 	return Result{}, blame.Mark(blame.Job, errors.New("the context manager has a trigger or a ShouldCompact, but no Compact method: add one"))
@@ -115,7 +115,7 @@ func (b Base) Abilities() Abilities {
 		Defaults:    Defaults{FinalAnswer: true, BranchPoints: defaultBranchPoints{}},
 		CheckPolicy: func(policy.Policy) error { return trigger.fault },
 		Initialize:  b.initialize,
-		Compacts:    true, WhenFull: b.Trigger != nil,
+		Compacts:    b.Trigger != nil, WhenFull: b.Trigger != nil,
 		Relieve: b.relieve, MustRelieve: b.mustRelieve, ReadsCounters: trigger.ReadsCounters,
 		TokenLimit:   func(a Agent) int { return b.tokenLimits(a).target },
 		lacksCompact: is[Base],
@@ -132,7 +132,6 @@ func (b Base) foldingAbilities() Abilities {
 // keepingAbilities are those of a built-in manager without a Compact of its own. isItself tells it from its wrappers.
 func (b Base) keepingAbilities(isItself func(Manager) bool) Abilities {
 	can := b.Abilities()
-	can.Compacts = b.Trigger != nil
 	can.lacksCompact = isItself
 	return can
 }

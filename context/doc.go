@@ -72,10 +72,12 @@
 //
 // Rules for a wrapper:
 //
-//   - Do not embed [Base] in it. It would have the abilities of Base, and not those of the manager in its field.
+//   - One that also embeds [Base] is refused, because it would have the abilities of Base. To use only the Compact of
+//     another manager, hold that as a [Compactor] or by its own type.
 //   - Each reply that the wrapped manager samples joins the rollout once, whatever result the wrapper returns.
 //   - A second call of a built-in Compact has new seeds, so a wrapper can retry. Make such calls one after another.
-//   - If it edits the messages for [PrefixSummary], notes from the background are not used, and the rollout waits for new ones.
+//   - A wrapped [PrefixSummary] asks for its planned notes only when they are due, because the wrapper may edit the
+//     messages first. The rollouts are the same, but they wait for the notes.
 //   - A [List] that compacts cannot be wrapped. Wrap its managers.
 //
 // A [Trigger] is wrapped in the same way.

@@ -127,7 +127,7 @@ func TestEveryHookIsCalled(t *testing.T) {
 type plain struct{ contexts.Base }
 
 func TestDefaultsOfAManager(t *testing.T) {
-	require.True(t, contexts.Manages(plain{}), "as manages_context in Python, it is true by default")
+	require.False(t, contexts.Manages(plain{}))
 	a := playing(t, envConfig{Want: "7", RoundCalls: 1}, plain{}, 1, look("a"), "7")
 	require.Equal(t, rollout.SparseCheckpoints{}, a.BranchPoints())
 	require.Len(t, a.Tools(rollout.State{}), 1, "no tools of the manager's")

@@ -109,10 +109,15 @@ func (l *List) Apply(ctx context.Context, rs rollout.State, action rollout.Actio
 }
 
 // ShouldCompact returns false, because the agent asks each manager of the list itself.
-func (*List) ShouldCompact(rollout.State, policy.Prompt, Agent) bool { return false }
+func (*List) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
+	return Base{}.ShouldCompact(rs, p, a)
+}
 
 // Compact declines, because the agent calls each manager of the list itself.
-func (*List) Compact(context.Context, Compaction) (Result, error) { return Result{}, ErrDeclined }
+func (*List) Compact(_ context.Context, c Compaction) (Result, error) {
+	noteProbe(c.Agent)
+	return Result{}, ErrDeclined
+}
 
 // Abilities has the tools, the segments and the checks of all managers of the list. The rules of a compaction stay
 // with each of its Members.
@@ -127,8 +132,8 @@ func (l *List) Abilities() Abilities {
 	for can := range l.abilities {
 		all.Schemas = append(all.Schemas, can.Schemas...)
 		all.Segmentation = cmp.Or(all.Segmentation, can.Segmentation)
-		all.Compacts = all.Compacts || can.Compacts
 	}
+	all.Compacts = slices.ContainsFunc(l.members, func(each Member) bool { return Compacts(each.Manager) })
 	return all
 }
 

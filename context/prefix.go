@@ -126,6 +126,7 @@ func (m *PrefixSummary) Abilities() Abilities {
 	can := m.Base.Abilities()
 	can.CheckPolicy = bothChecks(can.CheckPolicy, m.checkPolicy)
 	can.Initialize = m.initialize
+	can.Compacts = true
 	can.WhenFull, can.WhenTight = true, true
 	can.TokenLimit = func(a Agent) int { return m.tokenLimits(a).target }
 	can.MaxNotesTokens = m.maxNotesTokens
@@ -170,7 +171,7 @@ func (m *PrefixSummary) initialize(ctx context.Context, rs rollout.State, a Agen
 // ShouldCompact reports whether the prompt leaves fewer than ReserveTokens free and there
 // is something to summarise. The length of a prompt without ids is estimated.
 func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
-	if !firesOnTokens(&rs, promptLength(&rs, p), m.tokenLimits(a).trigger, a) {
+	if noteProbe(a) || !firesOnTokens(&rs, promptLength(&rs, p), m.tokenLimits(a).trigger, a) {
 		return false
 	}
 	_, ok := summary.SelectCut(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))

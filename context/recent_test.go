@@ -54,7 +54,7 @@ func TestManages(t *testing.T) {
 	require.NoError(t, err)
 	segments := contexts.Segments{Tokens: 8}
 	require.True(t, contexts.Manages(recent))
-	require.True(t, contexts.Manages(contexts.KeepRecent{}), "a manager that embeds it can have its own ShouldCompact")
+	require.False(t, contexts.Manages(contexts.KeepRecent{}), "without a trigger it never compacts")
 	require.False(t, contexts.Manages(contexts.AppendOnly{}))
 	require.False(t, contexts.Manages(segments))
 }

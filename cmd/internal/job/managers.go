@@ -105,13 +105,12 @@ func (p *Plan) branchPoints(s search.Strategy, manager contexts.Manager) (rollou
 	return wiring.BranchPoints(s, manager), nil
 }
 
-// warnOfUncalled warns of a literal of [contexts.KeepRecent] without a trigger.
+// warnOfUncalled warns of each context manager in Go whose method Compact the agent would never call.
 func (p *Plan) warnOfUncalled(manager contexts.Manager) {
 	for _, member := range contexts.Members(manager) {
-		can := contexts.AbilitiesOf(member.Manager)
-		// A wrapper may have its own ShouldCompact, so it needs no trigger.
-		if recent, ok := can.Options.(contexts.KeepRecent); ok && recent.Trigger == nil && member.OnlyAppends() {
-			p.Warnings.WarnAbout(notice.MethodIgnored, "KeepRecent", "the context manager contexts.KeepRecent never compacts. Set its Trigger, as contexts.NewKeepRecent does")
+		if member.LacksTrigger() {
+			name := fmt.Sprintf("%T", member.Manager)
+			p.Warnings.WarnAbout(notice.MethodIgnored, name, "the context manager "+name+" never compacts. Set its Trigger, as contexts.NewKeepRecent does, or give it a method ShouldCompact")
 		}
 	}
 }

@@ -76,8 +76,11 @@ func ForksOnlyAtRoot(s search.Strategy, m contexts.Manager, hasOneReply bool) bo
 		return true
 	}
 	// Segments and folds give even a single reply places to branch.
-	_, isWhole := contexts.AbilitiesOf(m).Options.(contexts.AppendOnly)
-	return isWhole && hasOneReply
+	// A wrapper inherits the options, and can add either.
+	options, appends := contexts.AbilitiesOf(m).Options.(contexts.AppendOnly)
+	cut, cuts := contexts.SegmentationOf(m)
+	isWhole := !cuts || options.Continuation && cut.Tokens == 0 && len(cut.Stop) == 0
+	return hasOneReply && appends && isWhole && !contexts.Compacts(m)
 }
 
 // HasOneReply reports whether each rollout of the agent loop is known to end with its first reply. The player is nil

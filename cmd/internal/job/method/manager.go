@@ -162,17 +162,19 @@ func (m *manager) offerTools() (err error) {
 // Abilities says what the user's file defines. A subclass of Summarize has the limits and the options of that.
 func (m *manager) Abilities() contexts.Abilities {
 	ofTrigger := m.Base.Abilities()
-	can := contexts.Abilities{
-		Defaults:    contexts.Defaults{MaxTokens: m.defined.MaxTokens, FinalAnswer: m.defined.FinalAnswer, BranchPoints: m.branchPoints()},
-		Schemas:     m.defined.Tools,
-		CheckPolicy: func(p policy.Policy) error { return errors.Join(ofTrigger.CheckPolicy(p), m.checkPolicy(p)) },
-		Initialize:  m.checkStart, Rehearse: m.rehearseAll,
-		Compacts: m.defined.Compacts, WhenFull: m.defined.Compacts, WhenTight: m.defined.Compacts,
-		InReply: m.defined.InReply, StepOnlyIfAsked: m.base == nil, NoMessages: true,
-		Relieve: ofTrigger.Relieve, MustRelieve: ofTrigger.MustRelieve, ReadsCounters: ofTrigger.ReadsCounters, TokenLimit: ofTrigger.TokenLimit,
-		// Without tools, Python changes prompts only by rewriting the conversation.
-		OnlyAppends: func(outermost contexts.Manager) bool { return outermost == m && m.tools == nil },
-	}
+	can := ofTrigger
+	can.Defaults = contexts.Defaults{MaxTokens: m.defined.MaxTokens, FinalAnswer: m.defined.FinalAnswer, BranchPoints: m.branchPoints()}
+	can.Schemas = m.defined.Tools
+	can.CheckPolicy = func(p policy.Policy) error { return errors.Join(ofTrigger.CheckPolicy(p), m.checkPolicy(p)) }
+	can.Initialize, can.Rehearse = m.checkStart, m.rehearseAll
+	can.Compacts = m.defined.Compacts
+	can.OnlyKeepsData = !can.Compacts
+	can.WhenFull, can.WhenTight = can.Compacts, can.Compacts
+	can.InReply = m.defined.InReply
+	can.StepOnlyIfAsked = m.base == nil
+	can.NoMessages = true
+	// Without tools, Python changes prompts only by rewriting the conversation.
+	can.OnlyAppends = func(outermost contexts.Manager) bool { return outermost == m && m.tools == nil }
 	if m.base != nil {
 		base := m.base.Abilities()
 		can.MaxNotesTokens = base.MaxNotesTokens

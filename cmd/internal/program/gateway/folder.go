@@ -16,6 +16,8 @@ type folder struct {
 	*agent.Agent
 	// replacesRequests says that the job lets notes replace the user's latest messages, with the key replace_request.
 	replacesRequests bool
+	// unvouched are the managers that may have their own Prepare, RecordReply or Apply.
+	unvouched []contexts.Manager
 }
 
 // ManagerError says that the job's context manager cannot fold the history of a program.
@@ -53,8 +55,11 @@ func newFolder(c agent.Config) (*folder, error) {
 		return nil, err
 	}
 	for _, member := range contexts.Members(c.Context) {
-		if err := checkHandsOver(member.Manager, f.Agent); err != nil {
+		if err := checkHandsOver(context.Background(), member.Manager, f.Agent, madeUpExchange()); err != nil {
 			return nil, ManagerError{err}
+		}
+		if !member.OnlyAppends() {
+			f.unvouched = append(f.unvouched, member.Manager)
 		}
 	}
 	return f, nil

@@ -274,3 +274,33 @@ func TestManagersThatDoMoreThanCompactAreRefused(t *testing.T) {
 	_, err = r.session.Finish(rollout.StopAnswered, nil)
 	require.ErrorContains(t, err, "cannot write into them")
 }
+
+// lateReminder edits only the prompts of a longer conversation.
+type lateReminder struct{ contexts.Base }
+
+func (m lateReminder) Prepare(rs rollout.State, a contexts.Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	if rs.Messages.Len() > 2 {
+		rs = rs.WithMessages(rollout.User("Be brief."))
+	}
+	return m.Base.Prepare(rs, a, tools)
+}
+
+// cutter drops a long result.
+type cutter struct{ contexts.Base }
+
+func (m cutter) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a contexts.Agent, end contexts.Ending) (contexts.Applied, error) {
+	applied, err := m.Base.Apply(ctx, rs, action, a, end)
+	if all := applied.Rollout.Messages; err == nil && len(all.At(all.Len()-1).Content) > 50 {
+		applied.Rollout = rs
+	}
+	return applied, err
+}
+
+func TestAManagerThatWouldChangeARealTurnStopsTheJob(t *testing.T) {
+	for _, m := range []contexts.Manager{lateReminder{}, cutter{}} {
+		r := openFolded(t, m)
+		post(r.Context(), r.session, chatPath, body(r.readPages(1)...))
+		_, err := r.session.Finish(rollout.StopAnswered, nil)
+		require.ErrorContains(t, err, "has its own Prepare, RecordReply or Apply", "%T", m)
+	}
+}

@@ -154,6 +154,9 @@ func (s *scheduler) advance(ctx context.Context, t *turn, earlier *view, message
 		if err != nil {
 			return err
 		}
+		if err := s.model.folder.checkTurns(ctx, before, len(messages)); err != nil {
+			return err
+		}
 		// Two folds that start from equally long views must not have one seed.
 		before.Branch = s.expansion.Branch + "/" + key
 		after, err := s.model.folder.Ready(ctx, s.expansion, before, spent, check)
