@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -122,15 +124,18 @@ func TestNoRequestForNotesShowsWhatAWrapperHides(t *testing.T) {
 			asked.Add(1)
 			leaked.Add(int64(strings.Count(c.Text(), "SECRET")))
 		}
+		time.Sleep(time.Second) // a request in the background arrives meanwhile
 		return ids, err
 	}
-	a, err := agent.New(agent.Config{
-		Policy: scripted.NewWindow(server, 4400), MaxSteps: 14, MaxTokens: 100,
-		Context: hiding{prefix(t, contexts.PrefixSummaryConfig{BackgroundTokens: 900})},
-		Env:     environment(t, envConfig{Want: "42", Pages: map[string]string{"long": "SECRET" + strings.Repeat(" grass", 60)}}),
+	synctest.Test(t, func(t *testing.T) {
+		a, err := agent.New(agent.Config{
+			Policy: scripted.NewWindow(server, 4400), MaxSteps: 14, MaxTokens: 100,
+			Context: hiding{prefix(t, contexts.PrefixSummaryConfig{BackgroundTokens: 900})},
+			Env:     environment(t, envConfig{Want: "42", Pages: map[string]string{"long": "SECRET" + strings.Repeat(" grass", 60)}}),
+		})
+		require.NoError(t, err)
+		play(t, a)
 	})
-	require.NoError(t, err)
-	play(t, a)
 	assert.Positive(t, asked.Load())
 	assert.Zero(t, leaked.Load())
 }
