@@ -111,10 +111,11 @@ func generateSampledTop(r *reply, o *Request, add func([]logprobs.Candidate)) er
 				row = append(row, c)
 				isBeyond = isBeyond || rank > float32(k)
 			})
-			// Some releases cut the list to k entries after they have put the sampled token first. The set then depends
-			// on the draw, which would bias score centering.
-			if isBeyond && len(row) <= k {
-				s.fail("the most likely tokens, but the sampled one has replaced the last of them (use vLLM 0.36 or newer)")
+			// vLLM 0.32 cuts the list to k entries after it has put the sampled token first. The set then depends on the
+			// draw, which would bias score centering. With a top-k of at most k, the two tokens can only be tied.
+			isTie := o.Sampling.TopK > 0 && o.Sampling.TopK <= k
+			if isBeyond && len(row) <= k && !isTie {
+				s.fail("the most likely tokens, but the sampled one has replaced the last of them (use vLLM 0.33 or newer)")
 			}
 		})
 		return row
@@ -136,7 +137,7 @@ func (s *scan) generateCandidate() (c logprobs.Candidate, rank float32) {
 		}
 	})
 	if c.ID < 0 {
-		s.fail("a token_id in each entry (use vLLM 0.36 or newer)")
+		s.fail("a token_id in each entry (use vLLM 0.33 or newer)")
 	}
 	return c, rank
 }

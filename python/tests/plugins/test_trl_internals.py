@@ -73,6 +73,15 @@ class InternalsTest(ScriptTest):
         with self.assertRaisesRegex(ImportError, r"lacks \w+\.llm\. Run"):
             _releases.require(_releases.TRL, *internals._uses_of(trainer))
 
+    def test_only_the_main_process_needs_a_client_of_the_server(self):
+        trainer = self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
+        trainer.args.use_vllm, trainer.args.vllm_mode, trainer.vllm_generation = True, "server", generation_at("unused")
+        del trainer.vllm_generation.vllm_client
+        with self.assertRaisesRegex(ImportError, "vllm_client"):
+            _releases.require(_releases.TRL, *internals._uses_of(trainer))
+        with mock.patch.object(type(trainer.accelerator), "is_main_process", False):
+            _releases.require(_releases.TRL, *internals._uses_of(trainer))
+
     def test_score_centering_is_only_in_another_trainer_of_trl(self):
         self.assertNotIn("score_centering", GRPOConfig.__dataclass_fields__)
         with self.assertRaisesRegex(TypeError, "needs a GRPOConfig.*AsyncGRPOConfig.*score centering"):

@@ -38,7 +38,7 @@ top() { # top NAME TEMPERATURE POLICY
 }
 check "sglang: top logprobs" top top-sglang 1.8 "{kind: server, url: '$sglang'}"
 check "vllm: top logprobs" top top-vllm 1 "{kind: server, url: '$vllm', dialect: vllm}"
-check "vllm-generate: top logprobs" top top-vllm-generate 1 "{kind: server, url: '$vllm', dialect: vllm-generate}"
+# The route generate of the pinned vLLM 0.32 cuts the list, which focus refuses. vLLM 0.33 has no build for the CPU.
 
 # On the CPU, vLLM with --enable-lora dies if it scores a prompt beside another request.
 teaches vllm "kind: server, url: '$vllm', connections: 1"
@@ -46,7 +46,7 @@ teaches sglang "kind: server, url: '$sglang'"
 teaches embedded "kind: tinylm"
 check "the masks are those of the logits" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/masks.py "$model" "$work"/masks-{sglang,embedded}
 check "the top logprobs are those of the logits" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/top.py "$model" \
-	"$work"/masks-{sglang,embedded} "$work"/top-{sglang,vllm,vllm-generate}
+	"$work"/masks-{sglang,embedded} "$work"/top-{sglang,vllm}
 check "transformers confirms the teachers" env PYTHONPATH=python "$python" cmd/internal/e2e/engines/teacher.py <"$work/taught"
 
 adapted=$(address) && start adapted serve_llama "${adapted##*:}" --lora "$work/mine.gguf"

@@ -245,11 +245,10 @@ def _uses_of(trainer: GRPOTrainer) -> Iterator[Names]:
     yield Names(trainer, [field.name for field in fields if getattr(trainer, field.needs, None)])
     yield Names(trainer.model.config, [_attention.SETTING])
     if trainer.args.use_vllm:
-        of_mode = (
-            ["llm", "_llm_weights_sleeping"]
-            if trainer.args.vllm_mode == "colocate"
-            else ["vllm_client.base_url", "vllm_client.model"]
-        )
-        yield Names(trainer.vllm_generation, ["lora_name", *of_mode])
+        yield Names(trainer.vllm_generation, ["lora_name"])
+        if trainer.args.vllm_mode == "colocate":
+            yield Names(trainer.vllm_generation, ["llm", "_llm_weights_sleeping"])
+        elif trainer.accelerator.is_main_process:  # TRL gives the other ranks no client.
+            yield Names(trainer.vllm_generation, ["vllm_client.base_url", "vllm_client.model"])
     if getattr(trainer, "_is_vlm", False):
         yield Names(GRPOTrainer, ["_get_per_token_logps_and_entropies(images)"])

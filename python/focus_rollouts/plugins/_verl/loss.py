@@ -66,6 +66,8 @@ def _weighted_loss(config: ActorConfig) -> Callable[..., Any]:
         # Score centering normalises them within the tokens that the sampler has kept.
         return logprobs - no_padding_2_padding(model_output["sc_log_support_mass"], data)
 
+    latest_metrics: dict[str, Any] = {}
+
     def loss_of_padding(model_output: Mapping[str, torch.Tensor], data: TensorDict, dp_group: object) -> Any:
         """Returns 0. The other ranks need the same backward pass and the same metrics, so verl's loss still runs."""
         masks = [torch.ones_like(mask) for mask in data["response_mask"].unbind()]
@@ -75,6 +77,8 @@ def _weighted_loss(config: ActorConfig) -> Callable[..., Any]:
         on_policy["old_log_probs"] = torch.nested.as_nested_tensor(own, layout=torch.jagged)
         loss, metrics = usual(config, model_output, on_policy, dp_group)
         sums = [name for name, one in metrics.items() if getattr(one, "aggregation", None) == AggregationType.SUM]
+        # The means of a padding token would distort those of the step, so the last real ones count again.
+        metrics = {name: latest_metrics.get(name, one) for name, one in metrics.items()}
         return 0 * loss, metrics | {name: Metric(value=0.0, aggregation=AggregationType.SUM) for name in sums}
 
     def loss_with_weights(
@@ -88,6 +92,7 @@ def _weighted_loss(config: ActorConfig) -> Callable[..., Any]:
         if config.policy_loss.loss_mode == "bypass_mode" and not any(map(torch.any, data["response_mask"].unbind())):
             return loss_of_padding(model_output, data, dp_group)
         loss, metrics = usual(config, model_output, data, dp_group)
+        latest_metrics.update(metrics)
         if _WEIGHTS not in data:
             return loss, metrics
         padded = data.select(_WEIGHTS, "response_mask", "ref_log_prob", strict=False).to_padded_tensor()
