@@ -73,7 +73,7 @@ linters:
           |cmd/internal/job/kinds/(accept|contexts|contexts_test|credit|model|registry|reward|search)\
           |cmd/internal/job/kinds/(search_keys_test|search_kinds|value)\
           |internal/batch/rundir/(counts|metrics|replace|rundir_test)\
-          |cmd/internal/job/trial/(actor|check|check_test|considered|games)\
+          |internal/batch/trial/(actor|check|check_test|considered|games)\
           |context/(append|append_test|base|branch_test|cases_test|doc|docs_test|env_test|errors|example_test|fold)\
           |context/(foldenv|foldexact_test|foldtext|hooks_test|manager|operations|prefix|prefix_test|prefixcut_test)\
           |context/(prefixphase|prefixresume_test|reasons_test|recent|recent_test|rehearse|scenario_test|segments)\

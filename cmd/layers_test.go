@@ -34,7 +34,7 @@ var layers = [][]string{
 	facesOfTheEngine,
 	{"bench"},
 	{"cmd/internal/program"},
-	{"cmd/internal/job/order", "cmd/internal/job/starts", "cmd/internal/job/trial"},
+	{"cmd/internal/job/order", "cmd/internal/job/starts"},
 	{"cmd/internal/job/method"},
 	{"cmd/internal/job"},
 	{"cmd/internal/training", "cmd/internal/cluster", "cmd/internal/job/kinds"},

@@ -24,4 +24,10 @@
 //
 // The package reads no task files and runs no Python. Mixtures, teachers, judges and the other keys of a job file need
 // [focus/cmd.Job], which takes the same parts. So does a [focus/search.Func] that asks, scores or has a memory.
+//
+// A job stops if its parser or chat template misreads replies, if the model does not get the tools of a task, or if a
+// reward skips one draw of a task and scores another. Only [focus/cmd.Job] and job files check the columns of task files,
+// and give the warnings no-advantage, gradient-biased, no-reward and limit-reached, and those about truncated replies,
+// failed folds and the shapes of trees. They also refuse a rewind search whose built-in rewards name no mistake; here that
+// gives the warning mistake-unknown at the end.
 package batch

@@ -27,6 +27,12 @@ type feed struct {
 	list           []rollout.Task
 	checked, given int
 	first          rollout.Task
+	// hash identifies the tasks of the list.
+	hash string
+	// areToolsChecked says that [feed.warnOfUnreadTools] has decided.
+	areToolsChecked bool
+	// unseeded has the IDs of the tasks that the environment lists with the seed 0. It is nil until it is needed.
+	unseeded map[rollout.TaskID]bool
 	// hasTools says that a task of the list declares tools, and isMade that the environment has made them.
 	hasTools, isMade bool
 	pictures         picturecheck.Check
@@ -42,6 +48,15 @@ func (r *run) openTasks(ctx context.Context) (err error) {
 	f := &feed{run: r, taken: map[rollout.TaskID]bool{}, lost: map[rollout.TaskID]bool{}}
 	r.tasks = f
 	f.list, err = f.listTasks(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range f.list {
+		if err := f.fillSeed(ctx, &f.list[i]); err != nil {
+			return err
+		}
+	}
+	f.hash, err = f.hashList()
 	if err != nil {
 		return err
 	}
@@ -126,6 +141,9 @@ func (f *feed) playable(ctx context.Context, t rollout.Task) error {
 	case len(t.Tools) > 0 && can.RowTools && !wiring.ShowsRowTools(can, f.hasTools):
 		return errors.New("it declares tools, and the first task did not; begin with one that does")
 	}
+	if err := f.warnOfUnreadTools(ctx, t); err != nil {
+		return err
+	}
 	if content.Pictures(t.Messages) != nil {
 		if err := f.pictures.Ask(ctx, &f.run.model); err != nil {
 			return err
@@ -148,7 +166,10 @@ func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
 	if err != nil {
 		return t, err
 	}
-	if f.given > f.checked {
+	if f.given > len(f.list) {
+		err = f.fillSeed(ctx, &t)
+	}
+	if err == nil && f.given > f.checked {
 		err = f.check(ctx, t)
 	}
 	if err == nil {

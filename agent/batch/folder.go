@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -40,6 +39,8 @@ func (j Job) checkFolder(dir string) error {
 	switch {
 	case !isOfGo || rundir.IsComplete(dir):
 		return fmt.Errorf("%w. Choose another folder. With Job.Reuse = %q, the new run takes the replies of this one", err, dir)
+	case j.Feed != nil:
+		return fmt.Errorf("%w. A job with a Feed cannot resume. Choose another folder, and set Job.Reuse = %q", err, dir)
 	case !j.Resume:
 		return fmt.Errorf("%w. It is not complete: set Job.Resume to go on", err)
 	}
@@ -69,7 +70,7 @@ func (r *run) writeFolder(ctx context.Context, dir string) (report dataset.Repor
 		return report, err
 	}
 	r.flushAfter = func() time.Duration { return rundir.SealEvery(time.Since(f.started)) }
-	errPlay := r.play(ctx, f.log, f)
+	errPlay := r.play(ctx, dir, f.log, f)
 	state := dataset.StateComplete
 	errLogs := errors.Join(f.log.Close(), f.writeProgress(), f.writeWarnings(ctx))
 	if errPlay != nil || errLogs != nil {
@@ -102,7 +103,7 @@ func (f *folder) begin(ctx context.Context) (err error) {
 	r := f.run
 	isResumed := rundir.CheckOut(f.dir) != nil
 	if isResumed {
-		if err := r.checkReplies(f.dir); err != nil {
+		if err := cmp.Or(r.checkReplies(f.dir), r.checkSameTasks(f.dir)); err != nil {
 			return fmt.Errorf("resume %s: %w", f.dir, err)
 		}
 	}
@@ -131,6 +132,22 @@ func (f *folder) begin(ctx context.Context) (err error) {
 	return nil
 }
 
+// checkSameTasks refuses to delete the rows of a run that this job would not play again.
+func (r *run) checkSameTasks(dir string) error {
+	old, err := rundir.Read(dir)
+	if err != nil {
+		return err
+	}
+	const advice = "Use the job that began it, or choose another folder and set Job.Reuse to this one"
+	switch {
+	case old.Seed != r.agent.Seed:
+		return fmt.Errorf("the run has the seed %d, and this job has %d. %s", old.Seed, r.agent.Seed, advice)
+	case old.TasksSHA256 != r.tasks.hash:
+		return errors.New("the run has other tasks than this job. " + advice)
+	}
+	return nil
+}
+
 // openRows writes run.json, and starts the Arrow files.
 func (f *folder) openRows(pictures *picture.Store) error {
 	r, model := f.run, f.run.model.Description
@@ -141,7 +158,7 @@ func (f *folder) openRows(pictures *picture.Store) error {
 		return fmt.Errorf("describe the run: %w", err)
 	}
 	config, _ = secret.Redact(config)
-	tasks := wiring.HashOf(slices.Values(r.tasks.list))
+	tasks := r.tasks.hash
 	file := rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: rollout.RunID(rollout.DeriveID("run", string(config), tasks)),
 		Name: filepath.Base(f.dir), Seed: r.agent.Seed, Config: config, Policy: model, Parser: r.source.Player.Abilities().Parser,

@@ -48,9 +48,9 @@ type Job struct {
 	// Count is the number of tasks that the environment makes. Default: all that it lists.
 	Count int
 	// Tasks takes the place of Count. A task without an ID gets its index. To play a task again with new samples, give
-	// it another Draw.
+	// it another Draw. A Seed of 0 is derived from the ID, as in a task file, unless the environment has made the task.
 	Tasks []rollout.Task
-	// Feed takes the place of Count and Tasks, if the tasks are not known in advance.
+	// Feed takes the place of Count and Tasks, if the tasks are not known in advance. Seeds are derived as in Tasks.
 	Feed Feed
 
 	// Concurrency is the most rollouts that play at once. Default 256.
@@ -60,7 +60,8 @@ type Job struct {
 	Retries int
 	// Resume lets Run go on in a folder whose run was stopped or killed. Nothing can tell whether Go values are those
 	// that began the run, so Run deletes its rows and plays every task again. The model is asked only for the replies
-	// that the folder lacks. Default: a folder that has a run is refused.
+	// that the folder lacks. The seed and the tasks must be those of that run, and a job with a Feed cannot resume.
+	// Default: a folder that has a run is refused.
 	Resume bool
 	// Reuse is the folder of another run with the same model, whose replies are used again. Default: none.
 	Reuse string
@@ -158,7 +159,7 @@ func (j Job) Play(ctx context.Context, sink Sink) (err error) {
 		return err
 	}
 	log.RotateBytes = keptReplyBytes
-	return errors.Join(r.play(ctx, log, usersSink{sink}), log.Close())
+	return errors.Join(r.play(ctx, dir, log, usersSink{sink}), log.Close())
 }
 
 // usersSink gives a user's sink the public part of each group.

@@ -272,6 +272,8 @@ func TestAMistakeIsRefusedBeforeAnythingIsWritten(t *testing.T) {
 		_, err := tree.Ask(search.Question{Messages: []rollout.Message{rollout.User("Well?")}})
 		return err
 	}
+	byValue := search.DefaultBeam()
+	byValue.Rank = search.ByEstimate
 	for says, change := range map[string]func(*batch.Job){
 		"Agent.Policy: is missing": func(j *batch.Job) { *j = batch.Job{} },
 		"Count: is missing":        func(j *batch.Job) { j.Count = 0 },
@@ -281,7 +283,7 @@ func TestAMistakeIsRefusedBeforeAnythingIsWritten(t *testing.T) {
 		"search: size is 0":        func(j *batch.Job) { j.Search = search.Group{} },
 		"on_error":                 func(j *batch.Job) { j.OnError = "ignore" },
 		"IgnoreWarnings":           func(j *batch.Job) { j.IgnoreWarnings = []string{"everything"} },
-		"needs a value model":      func(j *batch.Job) { j.Search = search.Func{Run: asks, ReadsValues: true} },
+		"needs a value model":      func(j *batch.Job) { j.Search = byValue },
 		"Ask, so use cmd.Job":      func(j *batch.Job) { j.Search = search.Func{Run: asks} },
 		"a memory of earlier":      func(j *batch.Job) { j.Search = search.Func{Run: asks, UsesState: true} },
 		"comes twice": func(j *batch.Job) {

@@ -67,7 +67,7 @@ func (j Job) open(ctx context.Context) (*run, error) {
 	if err := cmp.Or(j.validate(), r.parts.Validate()); err != nil {
 		return nil, err
 	}
-	for _, step := range []func(context.Context) error{r.openWarnings, r.chooseAlgorithm, r.openEnv, r.openPolicy, r.openTasks, r.openPlayer, r.trySearch} {
+	for _, step := range []func(context.Context) error{r.openWarnings, r.chooseAlgorithm, r.openEnv, r.openPolicy, r.openTasks, r.openPlayer, r.readBack, r.trySearch} {
 		if err := step(ctx); err != nil {
 			r.release()
 			return nil, err
@@ -77,6 +77,7 @@ func (j Job) open(ctx context.Context) (*run, error) {
 		Count: tally.TotalsFrom(tally.Tally{}), Warnings: r.warnings, Method: r.estimator.Method, Weighting: r.estimator.Options.Weighting,
 		Sampling: r.agent.Sampling, Envs: map[string]adviser.Env{"": {RewardUnused: r.replacesEnvReward(), FindsAnswer: true}},
 	}
+	adviser.WarnOfSampling(r.warnings, r.agent.Sampling, r.job.Agent.Arrays)
 	if err := r.gather(); err != nil {
 		r.release()
 		return nil, err
@@ -98,6 +99,7 @@ func (j Job) validate() error {
 	refuse(j.Concurrency < 0, "Concurrency: is less than 0")
 	refuse(j.Count != 0 && j.Tasks != nil || j.Feed != nil && (j.Count != 0 || j.Tasks != nil), "set only one of Count, Tasks and Feed")
 	refuse(j.Tasks != nil && len(j.Tasks) == 0, "Tasks: is empty")
+	refuse(j.Resume && j.Feed != nil, "Resume: would delete groups that the Feed has heard are stored. Give Run a new folder, and set Reuse to the old one")
 	return errors.Join(errs...)
 }
 
@@ -161,7 +163,7 @@ func (r *run) openEnv(ctx context.Context) error {
 	}
 	can = a.Env.Abilities()
 	wiring.DescribeSource(&r.source, can)
-	mayNameTurns := !can.NoMistakeTurn || slices.ContainsFunc(r.parts.Rewards, func(one reward.Reward) bool { return !one.NoMistakeTurn })
+	mayNameTurns := !namesNoMistake(a.Env) || slices.ContainsFunc(r.parts.Rewards, func(one reward.Reward) bool { return !one.NoMistakeTurn })
 	switch {
 	case can.Unscored && len(r.parts.Rewards) == 0:
 		return errors.New("Job.Rewards: is missing, and the environment gives no rewards; reward.Func makes one of a function")
@@ -230,10 +232,9 @@ func (r *run) openPlayer(ctx context.Context) error {
 
 // trySearch checks the search on made-up turns, and fixes the weight of each tree's root.
 func (r *run) trySearch(ctx context.Context) error {
-	hasOneReply := r.source.Single || wiring.HasOneReply(r.agent.Env.Abilities(), r.source.Player)
 	trial := wiring.Trial{
 		Strategy: r.strategy, IsOneFunction: r.function != nil, Source: &r.source, First: r.tasks.first,
-		HasValues: r.parts.Value != nil, ForksOnlyAtRoot: wiring.ForksOnlyAtRoot(r.strategy, r.agent.Context, hasOneReply),
+		HasValues: r.parts.Value != nil, ForksOnlyAtRoot: wiring.ForksOnlyAtRoot(r.strategy, r.agent.Context, r.hasOneReply()),
 	}
 	err := cmp.Or(trial.CheckBudget(), wiring.CheckScorable(r.strategy, r.model, r.agent.Sampling))
 	if err == nil && r.function != nil {

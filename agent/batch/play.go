@@ -10,6 +10,7 @@ import (
 	"focus/internal/batch/adviser"
 	"focus/internal/batch/engine"
 	"focus/internal/batch/rundir"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
 )
@@ -20,6 +21,9 @@ func (r *run) openLog(folder string, open func(string, replies.Header, ...string
 	if dir := r.job.Reuse; dir != "" {
 		if err := r.checkReplies(dir); err != nil {
 			return nil, fmt.Errorf("reuse %s: %w", dir, err)
+		}
+		if _, err := wiring.HeaderToReuse(dir); err != nil {
+			return nil, err
 		}
 		others = append(others, filepath.Join(dir, rundir.RepliesName))
 	}
@@ -56,12 +60,17 @@ func otherModel(changed string) error {
 	return fmt.Errorf("the model is not the one that has written the earlier replies: %s. Use the same one, or start a new run", changed)
 }
 
-// play runs the engine. The error is nil only if the sink has stored every group.
-func (r *run) play(ctx context.Context, log *replies.Log, sink engine.Sink) error {
+// play runs the engine, with dir for what it must remember. The error is nil only if the sink has stored every group.
+func (r *run) play(ctx context.Context, dir string, log *replies.Log, sink engine.Sink) error {
+	sink, err := wiring.WatchNones(sink, dir)
+	if err != nil {
+		return err
+	}
 	guarded := &guardedSink{Sink: sink, run: r, log: log}
-	err := engine.Run(ctx, r.config(log), r.tasks, guarded)
+	err = engine.Run(ctx, r.config(log), r.tasks, guarded)
 	count := r.adviser.Count.Tally()
 	guarded.constant.WarnAtEnd(r.warnings, &count)
+	r.warnOfCounts(&count)
 	if broken, ok := errors.AsType[*BrokenError](err); ok && broken.Section != "" {
 		return fmt.Errorf("%w In Go, that key is Job.OnError", broken)
 	}

@@ -17,10 +17,8 @@ const (
 	// Before its end, a run warns of a loss only if it is so many standard deviations above that share.
 	lossDeviations = 3
 	// A run that is shorter than this gives each warning with counts once, at its end.
-	shortRun = 10 * time.Second
-	// enoughEnds is the number of rollouts or trees that must have ended before a running job judges by them. At the
-	// end of the job, any number is enough.
-	enoughEnds = 20
+	shortRun   = 10 * time.Second
+	enoughEnds = adviser.EnoughEnds
 )
 
 // stage says how far a run is when it warns.
@@ -156,8 +154,8 @@ func (r *running) findings(p rundir.Progress, at stage) (all []notice.Warning) {
 	if p.Finished >= enoughEnds || p.InFlight == 0 {
 		add(notice.RowsRepeat, "", p.RowTokens.Warning())
 	}
-	add(notice.MistakeUnknown, "no rewind", noRewindWarning(p.Rewind, p.InFlight))
-	add(notice.MistakeUnknown, "no punishment", unpunishedWarning(p.Mistakes, p.InFlight))
+	add(notice.MistakeUnknown, "no rewind", adviser.NoRewindWarning(p.Rewind, p.InFlight))
+	add(notice.MistakeUnknown, "no punishment", adviser.UnpunishedWarning(p.Mistakes, p.InFlight))
 	add(notice.AgentsUncertain, "unmatched", p.UnmatchedAgent())
 	return all
 }

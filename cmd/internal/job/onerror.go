@@ -12,7 +12,6 @@ import (
 	"focus/internal/config"
 	"focus/internal/text/lazyregexp"
 	"focus/internal/turn/scoring"
-	"focus/rollout"
 )
 
 // This file connects the key on_error with the engine, which stops the job for broken code; see [engine.BrokenError].
@@ -68,63 +67,10 @@ func (s *Source) withOnError(r Reward, section config.Section) Reward {
 	return r
 }
 
-const (
-	// hashedRowBytes is how much of a row tells it from another one with the same id, which a trainer may bring.
-	hashedRowBytes = 4096
-	// maxNoneReplies bounds the memory for the replies that an error may have to show.
-	maxNoneReplies = 10_000
-)
-
-// noneSink stops the job at a task that gets None in one of its groups, and numbers in another. It sees the groups of
-// all workers.
-type noneSink struct {
-	engine.Sink
-	marks *rundir.Marks
-	// replies has a reply that got None, by its mark.
-	replies map[int64]string
-}
-
-// watchingNones returns s with the check of [noneSink], if a task of the job can have several groups.
+// watchingNones returns s with the check of [wiring.WatchNones], if a task of the job can have several groups.
 func (r *running) watchingNones(s engine.Sink) (engine.Sink, error) {
 	if p := r.live.Plan; !p.hasEpochs() && !p.Driven() {
 		return s, nil
 	}
-	marks, err := rundir.OpenMarks(r.Out)
-	return noneSink{s, marks, map[int64]string{}}, err
-}
-
-func (s noneSink) Write(g engine.Group) error {
-	for _, a := range g.Applied {
-		if err := s.compare(g.Task, a); err != nil {
-			return err
-		}
-	}
-	return s.Sink.Write(g)
-}
-
-// compare remembers what a reward has given to a group, unless an earlier group of the task contradicts it.
-func (s noneSink) compare(t rollout.Task, a engine.Applied) error {
-	markOf := func(what string) int64 {
-		return rollout.DeriveSeed(what, a.Subject, t.Source, string(t.ID), string(t.Row[:min(len(t.Row), hashedRowBytes)]))
-	}
-	number, none := markOf("number"), markOf("none")
-	switch {
-	case a.HasNumber && s.marks.Has(none):
-		return a.AcrossGroups(t, s.replies[none])
-	case a.HasNumber:
-		return s.marks.Add(number)
-	case a.None == nil:
-		return nil
-	}
-	// From now on the marks are stored, so that a resume stops at the same task again.
-	if err := s.marks.Keep(); err != nil {
-		return err
-	}
-	if s.marks.Has(number) {
-		return a.AcrossGroups(t, a.None.Reply)
-	}
-	if len(s.replies) < maxNoneReplies {
-		s.replies[none] = a.None.Reply
-	}
-	return s.marks.Add(none)
+	return wiring.WatchNones(s, r.Out)
 }

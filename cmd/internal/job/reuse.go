@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"focus/dataset"
 	"focus/internal/batch/engine"
 	"focus/internal/batch/rundir"
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
 	"focus/internal/resume/replies"
@@ -54,13 +54,11 @@ func (p *Plan) Reuse(dir, out string) error {
 	if isSameFolder(dir, out) {
 		return &OutputError{fmt.Errorf("reuse %s: the new run needs another folder", dir)}
 	}
-	if rundir.Running(dir) {
-		return fmt.Errorf("reuse %s: the run is not finished: wait for its end, or stop it", dir)
+	header, err := wiring.HeaderToReuse(dir)
+	if err != nil {
+		return err
 	}
-	r := &reused{dir: dir, run: old}
-	if r.header, err = replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err != nil {
-		return fmt.Errorf("reuse %s: the run has no replies to use: %w", dir, err)
-	}
+	r := &reused{dir: dir, run: old, header: header}
 	if !rundir.IsComplete(dir) {
 		r.before = slices.DeleteFunc(reusedBefore(old), func(run string) bool { return isSameFolder(run, out) })
 	}

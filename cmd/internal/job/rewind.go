@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/internal/batch/adviser"
 	"focus/internal/batch/rewind"
-	"focus/internal/batch/tally"
 )
 
 // UseJudge gives the job the model under search.judge, which names the turn of a mistake. It does nothing while the job
@@ -47,13 +47,10 @@ func (j *mistakeJudge) use(key string, c rewind.JudgeConfig) (err error) {
 	return nil
 }
 
-// nameTheTurnInReward is the way to name the turn of a mistake that needs no further model.
-const nameTheTurnInReward = `Let a reward return {"score": 0, "mistake_turn": 7}`
-
 // nameTheTurn returns the advice for a job in which nothing names the turn of a mistake. section is "search" or
 // "credit", whichever needs that turn.
 func nameTheTurn(section string) string {
-	return nameTheTurnInReward + ", or add " + section + ".judge: {url: …}; see `focus help reference/trees`"
+	return adviser.NameTheTurnInReward + ", or add " + section + ".judge: {url: …}; see `focus help reference/trees`"
 }
 
 // readsMistakes reports whether the advantage estimator is `credit: mistake`, or adds up estimators that include it.
@@ -108,24 +105,4 @@ func (s *Source) mayNameTurns() bool {
 		}
 	}
 	return false
-}
-
-// noRewindWarning returns a warning if the search rewind has had failed rollouts to branch from, and nothing has named
-// the turn of a mistake in any of them. Otherwise the result is empty.
-func noRewindWarning(r tally.Rewind, inFlight int64) string {
-	n := r.NoBranch[rewind.Unnamed]
-	if n == 0 || r.Rewound > 0 || n < r.Unused() || n < enoughEnds && inFlight > 0 {
-		return ""
-	}
-	return fmt.Sprintf("rewind has not gone back to any mistake, because nothing has named a turn in %d failed rollouts. %s; see `focus help mistake-unknown`", n, nameTheTurnInReward)
-}
-
-// unpunishedWarning returns a warning if `credit: mistake` has had failed rollouts, and nothing has named the turn of a
-// mistake in any of them. Otherwise the result is empty.
-func unpunishedWarning(m tally.Mistakes, inFlight int64) string {
-	n := m.Unnamed[rewind.Unnamed]
-	if n == 0 || m.Named > 0 || n < enoughEnds && inFlight > 0 {
-		return ""
-	}
-	return fmt.Sprintf("`credit: mistake` has punished no turn, because nothing has named one in %d failed rollouts. %s; see `focus help mistake-unknown`", n, nameTheTurnInReward)
 }

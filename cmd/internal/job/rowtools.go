@@ -8,21 +8,18 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/rollout"
 )
 
 // warnOfUnreadTools stops the job if the row of a task declares tools that the model does not get, and that no code reads.
 func (s *Source) warnOfUnreadTools(ctx context.Context, t rollout.Task) error {
-	can := s.Env.Abilities()
 	// A program gets the whole row, and sends its own tools.
-	if len(t.Tools) == 0 || can.RowTools || s.Plan.hasProgram() || s.toolsChecked.Load() {
+	if len(t.Tools) == 0 || s.Plan.hasProgram() || s.toolsChecked.Load() {
 		return nil
 	}
-	// Many datasets describe the tools that their environment has itself.
-	missing := slices.IndexFunc(t.Tools, func(tool rollout.ToolSchema) bool {
-		return !slices.ContainsFunc(can.Tools, func(own rollout.ToolSchema) bool { return own.Name == tool.Name })
-	})
+	missing := wiring.UnshownTool(s.Env.Abilities(), t)
 	if missing < 0 || s.toolsChecked.Swap(true) {
 		return nil
 	}
@@ -63,17 +60,5 @@ func (s *Source) readsColumn(ctx context.Context, column string) (bool, error) {
 	if strings.Contains(c.Prompt, "{"+column) || slices.Contains([]string{c.Prompt, c.System, c.Truth}, column) {
 		return true, nil
 	}
-	readers := []func(context.Context, string) (bool, error){s.Env.Abilities().ReadsColumn}
-	for _, r := range s.Rewards {
-		readers = append(readers, r.ReadsColumn)
-	}
-	for _, reads := range readers {
-		if reads == nil {
-			continue
-		}
-		if read, err := reads(ctx, column); read || err != nil {
-			return read, err
-		}
-	}
-	return false, nil
+	return wiring.ReadsColumn(ctx, s.Env.Abilities(), s.Rewards, column)
 }

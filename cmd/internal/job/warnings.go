@@ -55,9 +55,7 @@ func (l *Live) warnOfJob() {
 	if s := l.Algorithm.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
 		channel.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
-	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
-		channel.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Remove these keys; see `focus help sampling-truncated`", sp.TopP, sp.TopK, sp.MinP))
-	}
+	adviser.WarnOfSampling(channel, l.Plan.Config.Sampling.params(), l.Plan.Config.Arrays)
 	channel.Warn(notice.MixShares, l.Schedule.unreachedTasksWarning())
 	channel.Warn(notice.KeyUnused, l.Schedule.unusedMaxRest())
 	channel.WarnAbout(notice.KeyUnused, "response_template", l.Sources.unusedResponseTemplate(l.Model.Can))

@@ -33,6 +33,13 @@ func lacksFinish(s *dataset.Sample) bool {
 	return false
 }
 
+// WarnOfSampling gives a warning if sampling leaves out tokens, and the arrays of the job do not say which.
+func WarnOfSampling(to *notice.Channel, sp rollout.SamplingParams, arrays []string) {
+	if sp.Truncates() && !slices.Contains(arrays, "sampling_mask") {
+		to.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Remove these keys; see `focus help sampling-truncated`", sp.TopP, sp.TopK, sp.MinP))
+	}
+}
+
 // WarnOfFailures gives a warning for each kind of failure of a rollout or a reward that has an example.
 func WarnOfFailures(to *notice.Channel, first *tally.Examples) {
 	to.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", first.Failure))

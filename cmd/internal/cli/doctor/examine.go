@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/cmd/internal/job/trial"
+	"focus/internal/batch/trial"
 	"focus/internal/text/pyjson"
 	"focus/parser"
 	"focus/policy"

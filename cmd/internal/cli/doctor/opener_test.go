@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/doctor"
-	"focus/cmd/internal/job/trial"
-	"focus/cmd/internal/program/readback"
+	"focus/internal/batch/readback"
+	"focus/internal/batch/trial"
 	"focus/internal/testkit/goldens"
 	"focus/internal/testkit/slowtest"
 	"focus/policy"

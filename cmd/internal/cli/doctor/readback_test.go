@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/cli/doctor"
-	"focus/cmd/internal/program/readback"
+	"focus/internal/batch/readback"
 	"focus/internal/testkit/goldens"
 	"focus/internal/testkit/slowtest"
 	"focus/parser"

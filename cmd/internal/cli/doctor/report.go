@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"focus/cmd/internal/job/trial"
+	"focus/internal/batch/trial"
 )
 
 // Report is the result of a test.

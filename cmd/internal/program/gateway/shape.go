@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/program/gateway/wire"
-	"focus/cmd/internal/program/readback"
+	"focus/internal/batch/readback"
 	"focus/policy"
 	"focus/rollout"
 )

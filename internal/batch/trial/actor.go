@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/cmd/internal/program/readback"
+	"focus/internal/batch/readback"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/render"

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"slices"
 
-	"focus/cmd/internal/program/readback"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/batch/readback"
 	"focus/policy"
 	"focus/rollout"
 )
