@@ -1,7 +1,6 @@
 """miles' own parser and train.py with the plug-in. It needs a clone, so CI does not run this; see .ci/README.md."""
 
 import dataclasses
-import itertools
 import json
 import statistics
 from unittest import mock
@@ -80,8 +79,12 @@ class MilesTest(PluginTest):
     def train_synchronously(self, args, model=None, ranks=RANKS):
         """Runs train.py with an engine that takes only the label of the weights. Returns the workers and the logs."""
         engine = self.enterContext(Engine(self.serve()))
-        labels = itertools.count(1)
-        workers = miles_on_cpu.Workers(self.dir, model or Bigrams(), lambda: engine.label(next(labels)), ranks)
+
+        def send():
+            workers.label = workers.next_label()
+            engine.label(workers.label)
+
+        workers = miles_on_cpu.Workers(self.dir, model or Bigrams(), send, ranks)
         return workers, self.run_script("train.py", args, workers, self.enterContext(Router([engine.url])))
 
     def converted(self, config, url):

@@ -1,5 +1,7 @@
 """miles' own train_async.py, with weights that change. It needs a clone, so CI does not run this; see .ci/README.md."""
 
+from unittest import mock
+
 import miles_on_cpu
 import torch
 from async_contract import LOGPROB_GAP, AsyncContract, Scene
@@ -112,6 +114,44 @@ class VersionsTest(Miles):
         self.fit = lambda _, more: fit(next(ends), more)
         self.train(Scene(restart=True), "--update-weights-interval=2")
         self.assert_versions([0, 1, 1, 2, 2, 4])
+
+    def test_rounds_in_which_only_the_critic_trains(self):
+        self.train(Scene(steps=5), "--advantage-estimator=ppo", "--num-critic-only-steps=2")
+        self.assert_versions([1, 2, 3])
+
+
+class RepeatedLabelsTest(Miles):
+    """In train.py without a correction, a version that is too low stops the training."""
+
+    script = "train.py"
+    seconds_per_token = 0
+    groups_in_a_step = 2
+    updates_in_a_step = 1
+    overflows = ()
+    assert_versions = VersionsTest.assert_versions
+
+    def start_server(self):
+        super().start_server()
+        self.workers.overflows = self.overflows
+
+    def correction(self):
+        return []
+
+    def test_rounds_in_which_only_the_critic_trains(self):
+        scene = Scene(steps=5, restart=True, validates=True)
+        self.train(scene, "--advantage-estimator=ppo", "--num-critic-only-steps=2")
+        self.assert_versions([2, 3, 4])
+        self.assert_evaluations_are_right({1, 2, 3, 4})  # those of the first process
+
+    def test_skipped_steps(self):
+        self.overflows = (0, 2)
+        with mock.patch.dict(miles_on_cpu.OF_MEGATRON, check_for_nan_in_loss_and_grad=False):
+            self.train(Scene(steps=4))
+        self.assert_versions([0, 1, 2, 3])
+
+    def test_a_disabled_optimizer(self):
+        self.train(Scene(), "--debug-disable-optimizer")
+        self.assert_versions([0, 1])
 
 
 class StalenessTest(Miles):

@@ -86,6 +86,7 @@ OF_MEGATRON = {
     **dict.fromkeys(_OFF_IN_MEGATRON.split()),
     **dict.fromkeys(["tensor_model_parallel_size", "pipeline_model_parallel_size", "context_parallel_size"], 1),
     **dict.fromkeys(["lr", "clip_grad"], 1.0),
+    "check_for_nan_in_loss_and_grad": True,
     **dict.fromkeys(["attention_dropout", "hidden_dropout", "moe_aux_loss_coeff"], 0.0),
 }
 _OFF_IN_SGLANG = """
@@ -167,6 +168,21 @@ class Workers(slime_training.Workers):
         super().__init__(folder)
         self.model, self.send_weights, self.ranks, self.rate = model, send, ranks, rate
         self.saved = 0  # the steps of the last checkpoint
+        self.optimizer_steps = 0
+        self.labels = {0: 0}  # the optimizer steps of each version
+        self.overflows = ()  # the numbers of the updates whose gradient is not finite
+
+    def begin_process(self, steps):
+        """A checkpoint has the count of optimizer steps."""
+        super().begin_process(steps)
+        self.optimizer_steps = self.labels[steps]
+
+    def next_label(self):
+        return self.optimizer_steps if self.args.train_backend == "megatron" else super().next_label()
+
+    def skip(self, number):
+        super().skip(number)
+        self.labels[number + 1] = self.optimizer_steps
 
     def join(self, config):
         self.args = compute_trainer_config(config, config.raw_megatron.trainers[0])
@@ -187,6 +203,7 @@ class Workers(slime_training.Workers):
     async def train(self, rollout_id, pack, external_data=None):
         await asyncio.to_thread(self._train, pack.data_ref)
         self.versions[rollout_id + 1] = self.weights
+        self.labels[rollout_id + 1] = self.optimizer_steps
 
     def _train(self, shards):
         iterators = []
@@ -211,6 +228,8 @@ class Workers(slime_training.Workers):
             logits, with_entropy=False, entropy_requires_grad=False
         )
         shard["log_probs"] = list(old.split(shard["response_lengths"]))
+        if self.args.use_critic:
+            shard["values"] = list(map(torch.zeros_like, shard["log_probs"]))
         if self.args.use_kl_loss:
             rows = zip(shard["tokens"], shard["response_lengths"])
             shard["ref_log_probs"] = [scores(self.model, ids)[1][-n:] for ids, n in rows]
@@ -223,10 +242,12 @@ class Workers(slime_training.Workers):
             value, divisor, _ = objective.loss_function(self.args, batch, count, self._logits(batch), True, size)
             value.backward()
             total += divisor
+        takes_step = not self.args.debug_disable_optimizer and len(self.updates) not in self.overflows
+        self.optimizer_steps += takes_step
         with torch.no_grad():
             for one in self.model.parameters():
                 one.grad /= total
-                one -= self.rate * one.grad
+                one -= takes_step * self.rate * one.grad
         self.weights = {name: one.detach().clone() for name, one in self.model.named_parameters()}
         keys = [key(*pair) for batch in batches for pair in zip(batch["tokens"], batch["loss_masks"])]
         self.updates.append(Update(keys, take_gradient(self.model)))
@@ -258,7 +279,7 @@ _COLUMNS = [
 
 
 class Critic:
-    """Stands for a critic, which only takes its turn."""
+    """Stands for a critic, which only takes its turn. Its values are 0."""
 
     def __init__(self, workers):
         self.workers = workers

@@ -60,6 +60,7 @@ MILES = _SHARED | {
     "async_max_concurrent_samples": None,
     "async_unused_samples_handler": "drop",
     "chat_template_path": None,
+    "debug_disable_optimizer": False,
     "debug_skip_weight_update": False,
     "fully_async": False,
     "indep_dp": False,
@@ -69,6 +70,7 @@ MILES = _SHARED | {
     "loss_type": "policy_loss",
     "max_seq_len": None,
     "max_weight_staleness": None,
+    "num_critic_only_steps": 0,
     "opd_log_prob_top_k": 0,
     "pause_generation_mode": "retract",
     "rollout_data_yaml_config": None,
@@ -84,7 +86,7 @@ MILES = _SHARED | {
 # These differ between two launches, or are objects of miles.
 MILES_OBJECTS = {
     "run_uuid": "0" * 16,
-    "raw_megatron": SimpleNamespace(trainers=[SimpleNamespace(model_id=None, overrides={})]),
+    "raw_megatron": SimpleNamespace(trainers=[SimpleNamespace(model_id=None, overrides={})], base_args={}),
 }
 _KEYS = ["focus_job", "focus_set", "focus_workers"]
 

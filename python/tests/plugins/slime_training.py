@@ -83,9 +83,13 @@ class Workers:
             self.weights = made_up_weights(number + 1)
         self.versions[number + 1] = self.weights
 
+    def next_label(self):
+        """Returns the label for an update. slime counts the updates of a process."""
+        return self.label + 1
+
     def send(self, engines):
         """Pauses the engines, loads the weights, labels them, and lets the engines go on."""
-        self.label += 1
+        self.label = self.next_label()
         for engine in engines:
             server = Server(engine.behind, self.folder)
             server.post("/pause?mode=abort")

@@ -10,10 +10,11 @@ from focus_rollouts import JobError
 from focus_rollouts._rows._top import Top
 from focus_rollouts.named import Sets
 from focus_rollouts.plugins._jobfile import JobFile
-from focus_rollouts.plugins._miles import trainer
+from focus_rollouts.plugins._miles import labels, trainer
 from focus_rollouts.plugins._miles.settings import FAILURE_FILTERS, SPREAD_FILTERS
 from focus_rollouts.plugins._releases import Names, require
 from focus_rollouts.plugins._samples import blank
+from focus_rollouts.plugins._slime import engines
 from focus_rollouts.plugins._slime.rounds import Rounds
 from focus_rollouts.plugins._slime.rules import HOOK
 from focus_rollouts.plugins._slime.trainer import Imported, Limits
@@ -188,6 +189,22 @@ class SettingsTest(PluginTest):
             one = miles(dynamic_sampling_filter_path=path)
             self.assertEqual((one.least_spread(), one.least_rollouts()), rule)
 
+    def test_which_trainings_can_repeat_a_label(self):
+        def megatron(overrides=(), **base):
+            trainers = [SimpleNamespace(overrides=dict(overrides))]
+            return {"raw_megatron": SimpleNamespace(base_args=base, trainers=trainers)}
+
+        for flags, repeats in [
+            (megatron(check_for_nan_in_loss_and_grad=True), False),
+            (megatron(check_for_nan_in_loss_and_grad=False), True),
+            (megatron({"check_for_nan_in_loss_and_grad": False}), True),
+            (megatron(fp16=True), True),
+            ({"num_critic_only_steps": 1}, True),
+            ({"debug_disable_optimizer": True}, True),
+            ({"debug_disable_optimizer": True, "train_backend": "fsdp"}, False),
+        ]:
+            self.assertEqual(labels.can_repeat(miles_args(**flags)), repeats, flags)
+
     def test_engines_without_updates_have_no_interval(self):
         self.assertEqual(miles(update_weights_interval=2).update_interval(), 2)
         self.assertIsNone(miles(debug_skip_weight_update=True).update_interval())
@@ -218,6 +235,15 @@ class EnginesTest(PluginTest):
         self.engine.refusals = trainer.FLUSH_TRIES
         with self.assertRaisesRegex(JobError, "refuses /flush_cache"):
             one.engine_urls()
+
+    def test_an_update_counts_although_it_repeats_the_label(self):
+        rounds, source = self.rounds(num_critic_only_steps=2, use_tis=False), Source()
+        for number, label in enumerate([0, 0, 0, 1]):
+            self.engine.label(label)
+            self.assertEqual(rounds.train(number, source).metrics["focus/staleness/max"], 0)
+            self.assertEqual(int(engines.updated([self.engine.url]).label), label)
+        rounds.close()
+        self.assertEqual({one for row in self.rows() for one in row["span_version"] if one}, set("0123"))
 
     def test_a_group_has_one_entry_for_each_rollout(self):
         groups = self.rounds(*FOLDS).train(0, Source()).samples

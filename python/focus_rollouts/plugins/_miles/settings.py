@@ -37,6 +37,7 @@ KNOWN = Known(
         pause_generation_mode max_weight_staleness async_max_concurrent_samples async_unused_samples_handler
         train_backend indep_dp update_weights_interval debug_skip_weight_update lambd
         allow_partial_train_step rollout_top_logprobs_num loss_type keep_old_actor start_rollout_id
+        num_critic_only_steps debug_disable_optimizer
     """,
     harmless="""
         actor_num_* critic_* rollout_num_gpus* num_gpus_per_node colocate offload* stream_optimizer_state_* distributed_*
@@ -69,7 +70,7 @@ KNOWN = Known(
         eval_function_path eval_interval skip_eval_before_train eval_max_prompt_len eval_num_gpus_per_engine
         eval_hf_dir eval_max_in_flight eval_overflow_policy eval_keep_snapshots
 
-        ref_* load save_* async_save no_save_optim seed clip_grad calculate_per_token_loss lr num_critic_only_steps
+        ref_* load save_* async_save no_save_optim seed clip_grad calculate_per_token_loss lr
         eps_clip* value_clip kl_coef custom_loss_function_path kl_loss_* use_kl_loss use_unbiased_kl
         compute_advantages_and_returns entropy_coef observe_training_entropy normalize_advantages use_rollout_entropy
         get_mismatch_metrics reset_optimizer_states use_rollout_logprobs skip_actor_forward_only use_tis tis_clip*
@@ -87,7 +88,7 @@ KNOWN = Known(
         use_wandb wandb_* use_mlflow mlflow_* use_tensorboard tb_* use_prometheus prometheus_* log_multi_turn
         log_correct_samples env_report* log_inference_engine_weight_checksums
 
-        debug_rollout_only debug_train_only debug_disable_optimizer debug_exit_after_rollout
+        debug_rollout_only debug_train_only debug_exit_after_rollout
         debug_deterministic_collective load_debug_rollout_data* dump_details dumper_* memory_* profile_target check_*
         enable_event_analyzer enable_witness witness_buffer_size ci_* config_snapshot_name
         sample_ownership_grace_steps debug_unified_grad_fused_logprob

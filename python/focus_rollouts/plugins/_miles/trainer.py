@@ -17,7 +17,7 @@ from .._releases import Names
 from .._samples import Sample
 from .._slime import engines, rules, updates
 from .._slime.trainer import Limits, TheirSample, Trainer
-from . import distribution
+from . import distribution, labels
 from .settings import FAILURE_FILTERS, SPREAD_FILTERS, follow
 from .updates import split_problems
 
@@ -25,7 +25,7 @@ READ = f"""{rules.READ}
     allow_partial_train_step async_max_concurrent_samples async_unused_samples_handler debug_skip_weight_update indep_dp
     keep_old_actor loss_type max_seq_len max_weight_staleness pause_generation_mode raw_megatron.trainers
     rollout_top_logprobs_num run_uuid start_rollout_id train_backend update_weights_interval use_sampling_support_replay
-    world_size
+    world_size debug_disable_optimizer num_critic_only_steps raw_megatron.base_args
 """.split()
 # miles itself asks so often, with a second in between. SGLang refuses until the aborted requests have ended.
 FLUSH_TRIES = 60
@@ -40,6 +40,7 @@ class Miles(Trainer):
     def __init__(self, args: Namespace, defaults: Mapping[str, object]) -> None:
         super().__init__(args, defaults)
         self._flushed_label: str | None = None
+        self._labels = labels.Labels()
 
     def uses(self) -> Sequence[Names]:
         return [
@@ -78,8 +79,13 @@ class Miles(Trainer):
         )
 
     def engine_urls(self) -> list[str]:
-        """Returns the engines behind the router, whose caches then hold nothing from older weights."""
+        """Returns the engines behind the router, whose caches then hold nothing from older weights.
+
+        They then also have a new label if they have got an update.
+        """
         urls = super().engine_urls()
+        if labels.can_repeat(self.args):
+            self._labels.distinguish(engines.updated(urls))
         if self.args.pause_generation_mode != "in_place":
             return urls
         # In this mode an update leaves the prefix cache, so two versions would compute the logprob of one token.

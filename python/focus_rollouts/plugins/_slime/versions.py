@@ -2,8 +2,9 @@
 
 The number of a round does not tell that. train.py generates round n with the weights after n steps, and miles'
 train_async.py with older ones, and the rollout function cannot see which script runs. The label does not tell it
-either: it counts the updates. But both scripts update the engines at most once between two calls of the rollout
-function, and never during a call. So a new label means one update.
+either: it counts updates or optimizer steps. But both scripts update the engines at most once between two calls of the
+rollout function, and never during a call. So a new label means one update. `_miles.labels` makes sure that each update
+brings one.
 
 A round in which only a critic trains counts as a step, as it does in the trainer's checkpoints.
 """
