@@ -24,7 +24,7 @@ from ._releases import Names
 from ._slime.flags import defaults_of
 from ._slime.rounds import Rounds, rounds_of
 from ._slime.rules import OF_AN_EVALUATION
-from ._slime.slime import Slime, first_version, train_fully_async
+from ._slime.slime import Slime, close_with, first_version, train_fully_async
 from ._slime.trainer import Imported
 
 _HOOKS = [
@@ -45,6 +45,7 @@ def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: b
     evaluation: Whether this is an evaluation.
     """
     rounds = _rounds(args, rollout_id, is_evaluation=evaluation)
+    close_with(data_source)
     return rounds.evaluate(rollout_id) if evaluation else rounds.train(rollout_id, data_source)
 
 
@@ -54,6 +55,7 @@ def generate_rollout_fully_async(args: Any, rollout_id: int, data_source: Any, e
     args, rollout_id, data_source, evaluation: As for `generate_rollout`.
     """
     rounds = _rounds(args, rollout_id, is_evaluation=evaluation)
+    close_with(data_source)
     return rounds.evaluate(rollout_id) if evaluation else train_fully_async(rounds, rollout_id, data_source)
 
 

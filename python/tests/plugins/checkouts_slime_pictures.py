@@ -1,6 +1,7 @@
 """slime's data source and conversion with pictures. It needs a clone, so CI does not run this; see .ci/README.md."""
 
 import json
+import types
 
 import sighted
 from checkouts_slime_plugin import SlimeRoundTest, call_rollout_fn
@@ -20,7 +21,7 @@ class SlimePicturesTest(sighted.SightedTest, SlimeRoundTest):
             for n, source in [(0, "any"), (0, "broken"), (1, "any")]
         ]
         (self.dir / "tasks.jsonl").write_text("\n".join(map(json.dumps, tasks)))
-        call_rollout_fn(plugin.generate_rollout, args, 0, None, evaluation=True)
+        call_rollout_fn(plugin.generate_rollout, args, 0, types.SimpleNamespace(), evaluation=True)
         samples = [sample for group in self.train(args) for sample in group]
         out = converted(args, samples)
         rows = list(zip(out["tokens"], out["rollout_log_probs"], out["multimodal_train_inputs"], strict=True))

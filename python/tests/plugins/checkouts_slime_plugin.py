@@ -88,7 +88,7 @@ class SlimeRoundTest(PluginTest):
     def train_and_evaluate(self, args, number):
         trained = call_rollout_fn(plugin.generate_rollout, args, number, RolloutDataSource(args), evaluation=False)
         self.engine.label(2)
-        held_out = call_rollout_fn(plugin.generate_rollout, args, number, None, evaluation=True)
+        held_out = call_rollout_fn(plugin.generate_rollout, args, number, RolloutDataSource(args), evaluation=True)
         started.pop(id(args)).player.close()
         return trained, held_out
 
@@ -100,6 +100,19 @@ class SlimePluginTest(SlimeRoundTest):
         self.assert_logged(batches[0], trained.metrics)
         self.assert_logged(batches[1], held_out.metrics, "eval/test/focus/")
         self.assertEqual((self.states(), self.states("eval-test-1")), ([(5, 8, 0)], [(6, 8, 0)]))
+
+    def test_the_workers_end_when_slime_closes_its_data_source(self):
+        for function in plugin.generate_rollout, plugin.generate_rollout_fully_async:
+            with self.subTest(function.__name__):
+                worker, address = self.worker()
+                args = self.flags(line=["--use-dynamic-batch-size", "--use-tis", "--colocate"])
+                args.focus_workers = {"listen": address}
+                source = RolloutDataSource(args)
+                call_rollout_fn(function, args, 0, source, evaluation=False)
+                source.save(0)
+                self.assertIsNone(worker.poll())
+                source.close()
+                self.assertEqual(worker.wait(60), 0)
 
     def test_the_log_has_the_seconds_of_all_batches_of_its_step(self):
         path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"

@@ -14,7 +14,7 @@ from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._releases import Names, require
 from focus_rollouts.plugins._samples import blank
 from focus_rollouts.plugins._slime import slime
-from focus_rollouts.plugins._slime.rounds import Rounds
+from focus_rollouts.plugins._slime.rounds import Rounds, rounds_of
 from focus_rollouts.plugins._slime.rules import staleness_warnings
 from focus_rollouts.plugins._slime.trainer import Imported, Limits
 from plugged import BY_TOKEN, FOLDS, TASKS, PluginTest
@@ -154,6 +154,16 @@ class RoundsTest(PluginTest):
         self.assertTrue(self.rounds.player._running["train"].paused)
         slime.train_fully_async(self.rounds, 1, self.source)
         self.assertEqual(self.versions("train-1"), {"0", "1"})
+
+    def test_the_data_source_ends_a_job_whose_groups_do_not_play_on(self):
+        self.start()
+        self.engine.label(1)
+        slime.close_with(self.source)
+        rounds_of("a training", lambda: self.rounds).train(0, self.source)
+        [consumer] = self.source.consumers.values()
+        self.assertEqual(list(self.rounds.player._running), ["train"])
+        consumer.close()
+        self.assertEqual(self.rounds.player._running, {})
 
     def test_a_worker_stays_when_an_engine_is_replaced_under_open_groups(self):
         worker, address = self.worker()

@@ -11,7 +11,7 @@ from .._jobfile import JobFile
 from .._releases import Names
 from .._samples import Sample
 from . import distribution, rules, updates
-from .rounds import Rounds
+from .rounds import Rounds, close_all
 from .settings import follow
 from .trainer import Limits, Trainer
 
@@ -23,6 +23,8 @@ READ = f"""{rules.READ}
 _MASK = ["rollout_top_p_token_ids", "rollout_top_p_token_offsets", "rollout_top_p_log_probs"]
 # slime pauses the consumer of its data source that has this name.
 _CONSUMER = "fully_async"
+# slime's own asynchronous function takes the consumer above for its worker, and it may train while focus evaluates.
+_CLOSER = "focus"
 
 
 class Slime(Trainer):
@@ -69,15 +71,39 @@ def first_version(args: Any, number: int, *, is_evaluation: bool) -> int:
     return number + (is_evaluation and not is_before_training)
 
 
+def close_with(source: Any) -> None:
+    """Lets slime end the jobs, and so their workers, when it closes its data source after a training without an error."""
+    _consumers(source).setdefault(_CLOSER, _Closer())
+
+
 def train_fully_async(rounds: Rounds, number: int, source: Any) -> Any:
     """Makes a round. The open groups play on while slime trains, unless the engines give their GPUs to the training."""
-    if not hasattr(source, "consumers"):  # slime's own function adds them to a custom data source too
-        source.consumers = {}
-    consumer = source.consumers.get(_CONSUMER)
+    consumer = _consumers(source).get(_CONSUMER)
     plays_on = not rounds.args.offload_rollout
     if plays_on and not (isinstance(consumer, _Consumer) and consumer.rounds is rounds):
         source.consumers[_CONSUMER] = _Consumer(rounds)
     return rounds.train_fully_async(number, source, plays_on=plays_on)
+
+
+def _consumers(source: Any) -> dict[str, object]:
+    if not hasattr(source, "consumers"):  # slime's own function adds them to a custom data source too
+        source.consumers = {}
+    consumers: dict[str, object] = source.consumers
+    return consumers
+
+
+class _Closer:
+    """A consumer that only waits for the end of the training."""
+
+    def pause(self) -> bool:
+        """Returns True, which says that it is paused already. slime then never calls `resume`."""
+        return True
+
+    def state_dict(self) -> dict[str, object]:
+        return {}
+
+    def close(self) -> None:
+        close_all()
 
 
 class _Consumer:
