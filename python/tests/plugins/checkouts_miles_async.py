@@ -158,13 +158,13 @@ class StalenessTest(Miles):
     function = "generate_rollout_fully_async"
 
     def staleness_of_steps(self):
-        """Returns the largest staleness of each step by miles' own rule. The label of version 0 is 1."""
-        found = []
+        """Returns the largest staleness of each step by miles' own rule."""
+        found, labels = [], self.workers.labels
         for step, versions in enumerate(self.versions_of_steps()):
-            spans = [WeightVersionSpan(str(version + 1), 0, 1) for version in versions]
+            spans = [WeightVersionSpan(str(labels[version]), 0, 1) for version in versions]
             group = [Sample(weight_versions=[WeightVersionsPerCall(spans)])]
             # The round of a step begins before the step before it has been sent to the engines.
-            found.append(group_staleness(group, max(step, 1)))
+            found.append(group_staleness(group, labels[max(step - 1, 0)]))
         return found
 
     def new_engine(self):

@@ -75,6 +75,7 @@ MILES = _SHARED | {
     "pause_generation_mode": "retract",
     "rollout_data_yaml_config": None,
     "rollout_top_logprobs_num": 0,
+    "save_engine_weights_interval": None,
     "start_rollout_id": None,
     "train_backend": "megatron",
     "update_weights_interval": 1,

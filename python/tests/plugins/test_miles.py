@@ -189,6 +189,10 @@ class SettingsTest(PluginTest):
             one = miles(dynamic_sampling_filter_path=path)
             self.assertEqual((one.least_spread(), one.least_rollouts()), rule)
 
+    def test_an_export_must_not_add_an_update(self):
+        self.assertEqual(self.problems(update_weights_interval=2, save_engine_weights_interval=4), "")
+        self.assertIn("a multiple of", self.problems(update_weights_interval=2, save_engine_weights_interval=3))
+
     def test_which_trainings_can_repeat_a_label(self):
         def megatron(overrides=(), **base):
             trainers = [SimpleNamespace(overrides=dict(overrides))]

@@ -41,8 +41,13 @@ class VersionsTest(unittest.TestCase):
                 for method, number, updates, steps in calls(**training):
                     self.assertEqual(getattr(versions, method)(number, str(updates)), steps, (method, number))
                     seen[steps] = updates
-                    since = {older: versions.updates_since(older) for older in seen}
+                    since = {older: versions.lag(older) for older in seen}
                     self.assertEqual(since, {older: updates - then for older, then in seen.items()})
+
+    def test_the_lag_counts_optimizer_steps_if_the_label_does(self):
+        versions = Versions(1, 0)
+        found = [versions.of_round(number, label) for number, label in enumerate(["00", "000", "02", "04"])]
+        self.assertEqual([versions.lag(version) for version in found], [4, 4, 2, 0])
 
     def test_evaluations_of_a_training_whose_rounds_another_function_generates(self):
         versions = Versions(1, 0)

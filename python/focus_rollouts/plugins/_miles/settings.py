@@ -169,7 +169,7 @@ def follow(args: Namespace, file: JobFile, defaults: Mapping[str, object]) -> di
 
     defaults: those of miles' own flags.
     """
-    found = TABLE.follow(args, file, defaults) | _trainer_problems(args)
+    found = TABLE.follow(args, file, defaults) | _trainer_problems(args) | _interval_problems(args)
     found |= split_problems(args, has_parts=file.split, has_pictures=False)
     return found | file.follow_arrays(
         sampling(args),
@@ -178,6 +178,15 @@ def follow(args: Namespace, file: JobFile, defaults: Mapping[str, object]) -> di
         "remove it from `arrays`",
         top=args.rollout_top_logprobs_num,
     )
+
+
+def _interval_problems(args: Namespace) -> dict[str, object]:
+    """train_async.py also updates the engines for each export, and `Versions` knows only one interval."""
+    rest = (args.save_engine_weights_interval or 0) % args.update_weights_interval
+    return {
+        "an export would update the engines within an interval: "
+        "make --save-engine-weights-interval a multiple of --update-weights-interval": rest
+    }
 
 
 def _trainer_problems(args: Namespace) -> dict[str, object]:

@@ -25,7 +25,7 @@ READ = f"""{rules.READ}
     allow_partial_train_step async_max_concurrent_samples async_unused_samples_handler debug_skip_weight_update indep_dp
     keep_old_actor loss_type max_seq_len max_weight_staleness pause_generation_mode raw_megatron.trainers
     rollout_top_logprobs_num run_uuid start_rollout_id train_backend update_weights_interval use_sampling_support_replay
-    world_size debug_disable_optimizer num_critic_only_steps raw_megatron.base_args
+    world_size debug_disable_optimizer num_critic_only_steps raw_megatron.base_args save_engine_weights_interval
 """.split()
 # miles itself asks so often, with a second in between. SGLang refuses until the aborted requests have ended.
 FLUSH_TRIES = 60

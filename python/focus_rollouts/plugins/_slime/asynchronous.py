@@ -118,7 +118,7 @@ class Asynchronous:
         return len(group.rollouts) < max(1, self._trainer.least_rollouts())
 
     def _is_stale(self, group: _Finished, limits: Limits) -> bool:
-        return limits.staleness is not None and self._versions.updates_since(group.oldest_version) > limits.staleness
+        return limits.staleness is not None and self._versions.lag(group.oldest_version) > limits.staleness
 
     def _next(self, source: DataSource, limits: Limits) -> _Finished:
         """Waits for the next finished group. No prompt begins while one waits, so they cannot pile up and get stale."""

@@ -35,7 +35,7 @@ class Limits(NamedTuple):
     """The limits of the fully asynchronous mode.
 
     open_groups: the number of groups that play at the same time.
-    staleness: the most updates of the engines since a group's oldest token. None means no limit.
+    staleness: how much the engines' label may have grown since a group's oldest token. None means no limit.
     retries: says that the prompt of a stale or failed group is played again.
     """
 

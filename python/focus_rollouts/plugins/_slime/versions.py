@@ -28,6 +28,7 @@ class Versions:
         self._label: str | None = None
         # The trainer's finished steps at its start, and at each update since then.
         self._updates = [start]
+        self._counts: dict[int, int] = {}  # the number in the label of each version
         self._is_synchronous = False  # True once a round has shown that train.py runs
 
     def of_round(self, number: int, label: str) -> int:
@@ -47,9 +48,9 @@ class Versions:
         """Returns the version of the weights in the evaluation after a round, or in the one before the first round."""
         return self._read(label, self._last_update_until(number + 1), at_most=number + 1)
 
-    def updates_since(self, version: int) -> int:
-        """Counts the updates that the engines have got since they had this version."""
-        return sum(steps > version for steps in self._updates[1:])
+    def lag(self, version: int) -> int:
+        """Returns how much the engines' label has grown since they had this version. miles limits staleness by that."""
+        return max(self._counts.values()) - self._counts[version]
 
     def _read(self, label: str, at_least: int, at_most: int) -> int:
         if self._label not in (None, label):
@@ -59,7 +60,9 @@ class Versions:
         self._label = label
         # A trainer that sends only differences sends nothing at its start, even after a restart. Its engines keep the
         # weights of --hf-checkpoint until the first update.
-        return 0 if label == UNLABELLED else self._updates[-1]
+        version = 0 if label == UNLABELLED else self._updates[-1]
+        self._counts[version] = int(label) if label.isdecimal() else 0
+        return version
 
     def _last_update_until(self, steps: int) -> int:
         return steps - steps % self._interval if self._interval else 0
