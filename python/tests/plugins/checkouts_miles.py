@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import pickle
 import statistics
 from unittest import mock
 
@@ -25,6 +26,7 @@ from miles.ray.rollout.train_data_conversion import (
 )
 from miles.rollout.base_types import RolloutFnConstructorInput
 from miles.rollout.data_source import RolloutDataSource
+from miles.utils.args.trainer_utils import compute_trainer_config
 from miles.utils.eval_config import EvalDatasetConfig
 from miles.utils.types import Sample
 from miles_on_cpu import for_rollouts, plugin
@@ -200,6 +202,25 @@ class MilesPluginTest(MilesTest):
             start(self.arguments([], *line))
 
         self.assert_only_its_default_passes(with_line, [], [["--rollout-seed=1"]], "miles.*", "--rollout-seed")
+
+    def test_what_the_upgrade_step_names_is_refused(self):
+        with self.assertRaisesRegex(ValueError, "add --no-enable-sample-ownership-checker"):
+            start(self.arguments([], "--ci-test"))
+        start(self.arguments([], "--ci-test", "--no-enable-sample-ownership-checker"))
+        for line in ["--use-kl-loss"], ["--use-opd", "--opd-type=sglang"]:
+            with self.subTest(line), self.assertRaisesRegex(ValueError, "reference KL or teacher distillation"):
+                self.arguments([], "--rollout-top-k=3", *line)
+        with (
+            mock.patch.dict("os.environ", MILES_USE_LEGACY_ROLLOUT_V1="1"),
+            self.assertRaisesRegex(ValueError, "unset MILES_USE_LEGACY_ROLLOUT_V1"),
+        ):
+            self.arguments([])
+
+    def test_a_gpu_worker_imports_the_plug_in(self):
+        config = self.arguments([])
+        sent = pickle.dumps(compute_trainer_config(config, config.raw_megatron.trainers[0]).rollout_function_path)
+        with mock.patch.dict("sys.modules", {plugin.__name__: None}), self.assertRaises(ImportError):
+            pickle.loads(sent)
 
     def test_flags_that_would_have_no_effect(self):
         for flag in ("--partial-rollout", "--rm-type=math", "--apply-chat-template", "--length-penalty-coeff=0.5"):

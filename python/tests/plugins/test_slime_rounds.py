@@ -206,7 +206,7 @@ class SettingsTest(PluginTest):
         centers = {"use_score_centering": True}
         for flags, top in ({}, 0), (centers, 128), (centers | {"rollout_top_p": 0.9, "rollout_top_k": 20}, 20):
             self.assertEqual((self.problems(**flags), self.file.top_logprobs), ([], top))
-        self.assertRegex(*self.problems(**centers, rollout_top_p=0.9), "write `rollout_top_k: 128`")
+        self.assertRegex(*self.problems(**centers, rollout_top_p=0.9), "write `rollout_top_k: 128`.*SGLang 1.0")
         self.assertRegex(*self.problems(**centers, rollout_top_k=20), "only together with top-p")
 
     def test_a_token_that_was_not_sampled_gets_an_even_distribution(self):
