@@ -149,7 +149,9 @@ class Questions:
             yield f"it lacks {route}", httpx.post(f"{self.url}/api/v1/{route}", json={}).status_code == 404
 
     def answers(self):
-        return dict([*self.of_routes(), *self.of_sampling(), *self.of_gradients(), *self.of_checkpoints(), *self.of_crashes()])
+        return dict(
+            [*self.of_routes(), *self.of_sampling(), *self.of_gradients(), *self.of_checkpoints(), *self.of_crashes()]
+        )
 
 
 class QuestionsForSkyRL(Questions):
