@@ -13,5 +13,9 @@ class Sampling(TypedDict, total=False):
     """Temperature from 0 to 2. With 0 the model always takes the most likely token. Default 1."""
     top_k: int
     """Samples only from this many of the most likely tokens. Default 0: all tokens."""
+    top_logprobs: int
+    """Records so many of the most likely tokens of each draw, in the arrays top_ids and top_logprobs. Score
+    centering needs them. With a temperature other than 1, top-p, top-k or min-p, vLLM needs --logprobs-mode
+    processed_logprobs. With top-p or min-p, SGLang needs top_k. Default 0: none."""
     top_p: float | None
     """Samples only from the most likely tokens whose probabilities add up to this number. Default 1: all tokens."""
