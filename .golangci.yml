@@ -34,8 +34,8 @@ linters:
     rules:
       - linters: [errcheck, gocritic, govet, ineffassign, staticcheck, unused]
         path: "^(\
-          |agent/(agent|agent_test|anchor|apply|branch|branch_test|compact|compact_test|config|doc|env_test|player)\
-          |agent/(replay|replies_test|reward|setup|template_test)\
+          |agent/(agent|agent_test|anchor|branch|branch_test|compact|compact_test|config|doc|env_test|player|replay)\
+          |agent/(replies_test|reward|setup|template_test)\
           |bench/fake/fakeserver/(main)\
           |cmd/(doc|example_test)\
           |cmd/focus/(main)\
@@ -63,17 +63,11 @@ linters:
           |cmd/internal/e2e/jobs/(tail_test|train_test|value_test|view_test|worlds_test)\
           |cmd/internal/e2e/killloop/(large|loop|main)\
           |cmd/internal/e2e/openenv/(job_test)\
-          |internal/batch/engine/(credit|credit_test|estimate|judge|logged_test|order)\
-          |internal/batch/shaping/(shaping)\
-          |internal/batch/tally/(tally|unread|unread_test)\
-          |internal/batch/unread/(unread|unread_test)\
-          |cmd/internal/job/(branch|branch_test|config|credit_test|damage_test|digest_test|doc|elsewhere|env_test)\
+          |cmd/internal/job/(branch_test|config|credit_test|damage_test|digest_test|doc|elsewhere|env_test)\
           |cmd/internal/job/(failure_test|job_test|judge_test|order_test|proposal_test|registry|replace_test)\
           |cmd/internal/job/(resume_test|reuse|stop_test|teach_test|unread_test|workspace_test)\
           |cmd/internal/job/kinds/(accept|contexts|contexts_test|credit|model|registry|reward|search)\
           |cmd/internal/job/kinds/(search_keys_test|search_kinds|value)\
-          |internal/batch/rundir/(counts|metrics|replace|rundir_test)\
-          |internal/batch/trial/(actor|check|check_test|considered|games)\
           |context/(append|append_test|base|branch_test|cases_test|doc|docs_test|env_test|errors|example_test|fold)\
           |context/(foldenv|foldexact_test|foldtext|hooks_test|manager|operations|prefix|prefix_test|prefixcut_test)\
           |context/(prefixphase|prefixresume_test|reasons_test|recent|recent_test|rehearse|scenario_test|segments)\
@@ -111,6 +105,13 @@ linters:
           |examples/module/(main|sums)\
           |examples/tinylm/demos/(folds|folds_test|main|main_test)\
           |examples/tinylm/rescore/(main)\
+          |internal/batch/engine/(credit|credit_test|estimate|judge|logged_test|order)\
+          |internal/batch/rundir/(counts|metrics|replace|rundir_test)\
+          |internal/batch/shaping/(shaping)\
+          |internal/batch/tally/(tally|unread|unread_test)\
+          |internal/batch/trial/(actor|check|check_test|considered|games)\
+          |internal/batch/unread/(unread|unread_test)\
+          |internal/batch/wiring/(checks)\
           |internal/client/child/(child|child_test|doc|guard|log)\
           |internal/client/hub/(cache|doc|download|environment|errors_test|fakehub_test|folder|hub_test|model)\
           |internal/client/hub/(request)\

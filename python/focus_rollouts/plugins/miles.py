@@ -59,6 +59,8 @@ class generate_rollout(BaseRolloutFn):  # type: ignore[misc, unused-ignore]
     """Generates the rounds of training and the datasets of evaluations on miles' engines. miles makes and calls it.
 
     It reads `focus_job`, and optionally `focus_set`, `focus_out`, `focus_program` and `focus_workers`.
+
+    given: miles' flags and its data source.
     """
 
     def __init__(self, given: Any, /) -> None:
@@ -75,7 +77,7 @@ class generate_rollout(BaseRolloutFn):  # type: ignore[misc, unused-ignore]
 
     @staticmethod
     def add_arguments(parser: argparse.ArgumentParser) -> None:
-        """Declares the keys of focus.yaml, because miles refuses a key that belongs to nobody. They are flags too."""
+        """Adds the keys of focus.yaml to miles' parser as flags, because it refuses a key that belongs to nobody."""
         refuse("miles", {"unset MILES_USE_LEGACY_ROLLOUT_V1": use_legacy_rollout_v1()})
         parser.add_argument("--focus-job", help="the job file of focus")
         parser.add_argument("--focus-set", nargs="*", help="KEY=VALUE for each key that overrides the job file")
@@ -93,12 +95,12 @@ class generate_rollout(BaseRolloutFn):  # type: ignore[misc, unused-ignore]
 
     @override
     def load(self, directory: pathlib.Path) -> None:
-        """Notes the step of a checkpoint. The first call does not tell it, because miles can replay a stored round."""
+        """Notes the step of the checkpoint in this directory. The first call can be a replay, and does not tell it."""
         self._start = int(directory.parent.name) + 1
 
     @override
     def drop_saved_in_flight(self, directory: pathlib.Path) -> None:
-        """miles calls this in place of `load` if its dataset begins again."""
+        """miles calls this with the directory, in place of `load`, if its dataset begins again."""
         self.load(directory)
 
     @override

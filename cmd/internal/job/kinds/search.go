@@ -92,6 +92,7 @@ func (l proposedKeys) validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
+	bad(l.TopLogprobs != 0, "top_logprobs: holds for the whole job, so write it under sampling")
 	bad(l.Name == "", "name: is missing")
 	bad(l.Weight != nil && !(*l.Weight > 0), "weight: must be above 0")
 	given := l.Temperature != nil || l.TopP != nil || l.TopK != 0 || l.MinP != 0
