@@ -1,7 +1,6 @@
-"""The advantages of slime, NeMo-RL and prime-rl. They need clones, so CI does not run this; see .ci/README.md."""
+"""The advantages of slime, miles, NeMo-RL and prime-rl. They need clones, so CI does not run this; see .ci/README.md."""
 
-import dataclasses
-import enum
+import collections
 import os
 import sys
 from types import SimpleNamespace
@@ -9,31 +8,32 @@ from unittest import mock
 
 import msgspec
 import runs
+import slime_flags
 import torch
 from focus_rollouts import Run, filled, trainers, weighted
+from focus_rollouts.plugins._slime.rules import HOOK
 from theirs import SIZE, GradientTest, batches, filler_scale, kept, load, padded
 from transformers import AutoModelForCausalLM
 
 
 class SlimeTest(GradientTest):
+    def converted(self, rows):
+        """Returns what the trainer makes of the converter's samples."""
+        import slime_on_cpu
+        from slime.utils.types import Sample
+
+        args = slime_on_cpu.parsed(*slime_flags.LINE.split(), custom_reward_post_process_path=HOOK)
+        return slime_on_cpu.converted(args, [Sample.from_dict(trainers.slime(row)) for row in rows])
+
     def advantages(self, rows):
-        sample = load(
-            "slime/utils/types.py", "Sample", dataclass=dataclasses.dataclass, field=dataclasses.field, Enum=enum.Enum
-        ).Sample
-        slime = load(
-            "slime/ray/rollout.py",
-            "_post_process_rewards",
-            "_convert_samples_to_train_data",
-            Sample=sample,
-            get_source=str,
-        )
-        manager = SimpleNamespace(
-            args=mock.Mock(rollout_top_p=1.0),
-            custom_convert_samples_to_train_data_func=None,
-            custom_reward_post_process_func=trainers.slime_advantages,
-        )
-        manager._post_process_rewards = lambda samples: slime._post_process_rewards(manager, samples)
-        out = slime._convert_samples_to_train_data(manager, [sample.from_dict(trainers.slime(row)) for row in rows])
+        out = self.converted(rows)
+        self.assertEqual(out["tokens"], [row["token_ids"] for row in rows])
+        self.assertEqual(out["rollout_log_probs"], [row["logprobs"][row["prompt_len"] :] for row in rows])
+        # The trainer's loss divides each sequence by the trained tokens of its whole rollout.
+        tokens = collections.Counter()
+        for row, mask in zip(rows, out["loss_masks"]):
+            tokens[row["rollout_id"]] += sum(mask)
+        self.assertEqual(out["rollout_mask_sums"], [tokens[row["rollout_id"]] for row in rows])
         return torch.tensor(out["rewards"])[:, None] * padded(out["loss_masks"])
 
     def test_with_and_without_fillers(self):
@@ -46,6 +46,20 @@ class SlimeTest(GradientTest):
     def test_a_penalty_for_length(self):
         rows = kept(Run(runs.flaky(runs.SOFT)).groups())
         self.assert_gradient(rows, self.advantages(rows))
+
+
+class MilesTest(SlimeTest):
+    def converted(self, rows):
+        import miles_on_cpu
+        from miles.ray.rollout.train_data_conversion import convert_samples_to_train_data
+        from miles.utils.types import Sample
+
+        line = [*slime_flags.LINE.split(), "--rollout-num-gpus=1", f"--custom-reward-post-process-path={HOOK}"]
+        args = miles_on_cpu.for_rollouts(miles_on_cpu.parsed(*line))
+        samples = [Sample.from_dict(trainers.slime(row)) for row in rows]
+        for sample in samples:
+            sample.validate()
+        return convert_samples_to_train_data(args, samples, {}, None, trainers.slime_advantages)
 
 
 class NeMoTest(GradientTest):
