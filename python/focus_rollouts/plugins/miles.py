@@ -1,8 +1,8 @@
-"""The plug-in for miles' train.py and train_async.py. focus.yaml has the line `focus_job: job.yaml`.
+"""The plug-in for miles' train.py and train_async.py.
 
 --rollout-function-path focus_rollouts.plugins.miles.generate_rollout
 --custom-reward-post-process-path focus_rollouts.trainers.slime_advantages
---custom-config-path focus.yaml
+--focus-job job.yaml
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _OF_SGLANG = ("sglang_", "eval_sglang_", "router_")
 class generate_rollout(BaseRolloutFn):  # type: ignore[misc, unused-ignore]
     """Generates the rounds of training and the datasets of evaluations on miles' engines. miles makes and calls it.
 
-    It reads `focus_job`, and optionally `focus_set`, `focus_out`, `focus_program` and `focus_workers`.
+    It reads `--focus-job`, and optionally `--focus-set`, `--focus-out`, `--focus-program` and `--focus-workers`.
 
     given: miles' flags and its data source.
     """
@@ -77,7 +77,7 @@ class generate_rollout(BaseRolloutFn):  # type: ignore[misc, unused-ignore]
 
     @staticmethod
     def add_arguments(parser: argparse.ArgumentParser) -> None:
-        """Adds the keys of focus.yaml to miles' parser as flags, because it refuses a key that belongs to nobody."""
+        """Adds the flags of focus to miles' parser. The file of `--custom-config-path` can set them too."""
         refuse("miles", {"unset MILES_USE_LEGACY_ROLLOUT_V1": use_legacy_rollout_v1()})
         parser.add_argument("--focus-job", help="the job file of focus")
         parser.add_argument("--focus-set", nargs="*", help="KEY=VALUE for each key that overrides the job file")

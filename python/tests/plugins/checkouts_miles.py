@@ -48,14 +48,14 @@ def start(config):
 
 class MilesTest(PluginTest):
     def arguments(self, job, *line, tasks=TASKS, function="generate_rollout"):
-        data, own = self.dir / "tasks.jsonl", self.dir / "focus.yaml"
+        """job: the settings of the job. With None, the command has no flag of focus."""
+        data = self.dir / "tasks.jsonl"
         rows = ({"text": task["prompt"], "metadata": {"data_source": task["data_source"]}} for task in tasks)
         data.write_text("\n".join(map(json.dumps, rows)))
-        own.write_text(json.dumps({"focus_job": str(self.job), "focus_set": list(job)}))
         return miles_on_cpu.parsed(
             f"--rollout-function-path={plugin.__name__}.{function}",
             f"--custom-reward-post-process-path={HOOK}",
-            f"--custom-config-path={own}",
+            *([] if job is None else ["--focus-job", self.job, "--focus-set", *job]),
             *(f"--{name}={self.dir}" for name in ("save", "load", "ref-load")),
             f"--hf-checkpoint={MODEL}",
             f"--prompt-data={data}",
@@ -139,6 +139,27 @@ class MilesPluginTest(MilesTest):
             own = [row for row in held_out if str(version) in row["span_version"]]
             self.assertAlmostEqual(log["eval/test"], mean_reward(own))
         self.assertEqual(version, 2)
+
+    def test_the_flags_of_focus_are_the_keys_of_its_file(self):
+        keys = {
+            "focus_job": str(self.job),
+            "focus_set": ["seed=3", "reward=[]"],
+            "focus_out": str(self.dir / "out"),
+            "focus_program": "my-focus",
+            "focus_workers": {"listen": "127.0.0.1:1"},
+        }
+        (self.dir / "focus.yaml").write_text(json.dumps(keys))
+        flags = ["--focus-job", self.job, "--focus-set", *keys["focus_set"], "--focus-out", keys["focus_out"]]
+        flags += ["--focus-program=my-focus", "--focus-workers", json.dumps(keys["focus_workers"])]
+        other_function = f"--eval-function-path={plugin.__name__}.generate_rollout_fully_async"
+        for line in flags, [*flags, other_function], [f"--custom-config-path={self.dir / 'focus.yaml'}"]:
+            with self.subTest(line[-1]):
+                args = rollout_function(self.arguments(None, *line))._trainer.args
+                self.assertEqual({name: getattr(args, name) for name in keys}, keys)
+
+    def test_a_command_without_a_job_is_told_the_flag(self):
+        with self.assertRaisesRegex(ValueError, "add --focus-job FILE"):
+            start(self.arguments(None))
 
     def test_fsdp_makes_the_same_updates_from_plain_groups(self):
         updates = {}

@@ -33,6 +33,7 @@ FLUSH_TRIES = 60
 
 class Miles(Trainer):
     name = "miles"
+    how_to_name_the_job = "add --focus-job FILE"
     releases = _releases.MILES
     # miles' class `RolloutSamplingMask`
     sampling_mask: ClassVar[Callable[..., object]]

@@ -50,7 +50,7 @@ class Rounds:
     def __init__(self, trainer: Trainer, start: int) -> None:
         args = trainer.args
         job = getattr(args, "focus_job", None)
-        refuse(trainer.name, {"name the job: write `focus_job: FILE` into the file of --custom-config-path": not job})
+        refuse(trainer.name, {f"name the job: {trainer.how_to_name_the_job}": not job})
         program = getattr(args, "focus_program", None)
         self.trainer = trainer
         self.args = args

@@ -29,6 +29,7 @@ _CLOSER = "focus"
 
 class Slime(Trainer):
     name = "slime"
+    how_to_name_the_job = "write `focus_job: FILE` into the file of --custom-config-path"
     releases = _releases.SLIME
 
     def uses(self) -> Sequence[Names]:

@@ -48,6 +48,7 @@ class Trainer(abc.ABC):
     """Describes one trainer with its settings `args`. The methods with a body say what most trainers do."""
 
     name: ClassVar[str]
+    how_to_name_the_job: ClassVar[str]
     releases: ClassVar[Sequence[Library]]
     imported: ClassVar[Imported]
 
