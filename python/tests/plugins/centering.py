@@ -50,9 +50,7 @@ class Centering:
 
     groups_in_a_step = 2
     updates_in_a_step = 1
-    # With few open groups and slow tokens, a round takes groups that were in a reply at the last update.
     open_groups = 3
-    seconds_per_token = 0.2
 
     def take_masks_from_top_ids(self):
         """`focus serve` returns no sampling masks. So the job asks for none, and the rows seem to have them."""

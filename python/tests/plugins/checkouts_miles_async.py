@@ -13,6 +13,7 @@ from focus_rollouts.plugins._miles.settings import FAILURE_FILTERS
 from miles.rollout.filter_hub.common_filters import group_staleness
 from miles.utils.types import Sample, WeightVersionSpan, WeightVersionsPerCall
 from plugged import MODEL
+from slime_servers import Holding
 from slime_training import LEARNING_RATE, PROMPTS, FullyAsync, OneStepOff, SlimeTraining
 from test_miles import Caching
 from transformers import AutoModelForCausalLM
@@ -22,9 +23,8 @@ RANKS = 2
 
 class Miles(SlimeTraining, MilesTest):
     script = "train_async.py"
-    function = "generate_rollout"
     updates_in_a_step = 2
-    open_groups = 6
+    open_groups = 5  # The groups that a round leaves open then fit into the next one.
 
     def start_server(self):
         super().start_server()
@@ -44,6 +44,7 @@ class Miles(SlimeTraining, MilesTest):
             f"--num-steps-per-rollout={self.updates_in_a_step}",
             f"--actor-num-gpus-per-node={RANKS}",
             f"--async-max-concurrent-samples={self.open_groups * SIZE}",
+            "--no-rollout-shuffle",  # The scenes need their first tasks in the first round.
             *self.correction(),
             *["--use-dynamic-batch-size", "--max-tokens-per-gpu=256", "--eps-clip-c=3", "--save-interval=1"],
             *([*evaluation, "--n-samples-per-eval-prompt=2", "--skip-eval-before-train"] * self.scene.validates),
@@ -98,6 +99,7 @@ class CenteringTest(Centering, Miles):
 
 
 class VersionsTest(Miles):
+    groups_in_a_step = 2
     seconds_per_token = 0
 
     def assert_versions(self, of_steps):
@@ -154,8 +156,14 @@ class RepeatedLabelsTest(Miles):
         self.assert_versions([0, 1])
 
 
+class CachingAndHolding(Caching, Holding):
+    pass
+
+
 class StalenessTest(Miles):
     function = "generate_rollout_fully_async"
+    engine_class = CachingAndHolding
+    groups_in_a_step = 2
 
     def staleness_of_steps(self):
         """Returns the largest staleness of each step by miles' own rule."""
@@ -166,9 +174,6 @@ class StalenessTest(Miles):
             # The round of a step begins before the step before it has been sent to the engines.
             found.append(group_staleness(group, labels[max(step - 1, 0)]))
         return found
-
-    def new_engine(self):
-        return self.enterContext(Caching(self.serve(f"--per-token={self.seconds_per_token}s")))
 
     def test_its_recipe_for_agents_trains_stale_groups(self):
         recipe = ["--pause-generation-mode=in_place", f"--dynamic-sampling-filter-path={FAILURE_FILTERS[0]}"]

@@ -64,7 +64,6 @@ class TrainGroup:
 
 
 class Slime(SlimeTraining, PluginTest):
-    function = "generate_rollout"
     updates_in_a_step = 2
     open_groups = 6
     saved = 0  # the steps of the last checkpoint
@@ -149,6 +148,7 @@ class Slime(SlimeTraining, PluginTest):
 
 class FullyAsyncTest(FullyAsync, Slime):
     usual = AsyncContract.usual
+    rounds_ahead = 0
     function = "generate_rollout_fully_async"
 
     def without_the_pause(self):

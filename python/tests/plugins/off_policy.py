@@ -56,8 +56,11 @@ class Oracles:
 
     def logprob_gaps(self, rows: Sequence[Row]) -> list[float]:
         """Returns for each trained token how far its logprob is from that of the weights which its span names."""
-        with torch.no_grad():
-            right = {str(version): self.logprobs(weights, rows) for version, weights in self.versions.items()}
+        right = {}
+        for version, weights in self.versions.items():
+            sampled = [i for i, row in enumerate(rows) if str(version) in row["span_version"]]
+            with torch.no_grad():
+                right[str(version)] = dict(zip(sampled, self.logprobs(weights, [rows[i] for i in sampled])))
         gaps = []
         for i, row in enumerate(rows):
             for start, end, version in spans(row):

@@ -3,6 +3,7 @@
 import http.server
 import json
 import threading
+from collections.abc import Callable
 
 from async_servers import ask
 
@@ -96,3 +97,52 @@ class Engine(_Local):
         if status != 200 or self.hides_label:
             return 200, json.dumps({"weight_version": self.hidden_label}).encode()
         return 200, answer
+
+
+class Holding(Engine):
+    """Keeps some replies open until its first weights are replaced, so that they span an update at any speed.
+
+    Such a reply gets one token. It then waits for an abort or for the new weights, and ends as an aborted one.
+    """
+
+    def __init__(self, behind: str) -> None:
+        self.is_chosen: Callable[[list[int]], bool] = lambda _: False  # gets the ids of a prompt
+        self.held = 0
+        self._labels = 0
+        self._aborts = 0
+        self._changed = threading.Condition()
+        super().__init__(behind)
+
+    @property
+    def has_first_weights(self) -> bool:
+        return self._labels <= 1
+
+    def label(self, text: object) -> None:
+        super().label(text)
+        with self._changed:
+            self._labels += 1
+            self._changed.notify_all()
+
+    def answer(self, method: str, path: str, body: bytes | None) -> tuple[int, bytes]:
+        if path.endswith("/abort_requests"):
+            with self._changed:
+                self._aborts += 1
+                self._changed.notify_all()
+        if path == "/v1/completions" and body and self.has_first_weights:
+            request = json.loads(body)
+            if request["max_tokens"] > 1 and self.is_chosen(request["prompt"]):
+                return self._hold(path, request)
+        return super().answer(method, path, body)
+
+    def _hold(self, path: str, request: dict[str, object]) -> tuple[int, bytes]:
+        aborts = self._aborts
+        status, answer = super().answer("POST", path, json.dumps(request | {"max_tokens": 1}).encode())
+        reply = json.loads(answer)
+        if status != 200 or reply["choices"][0]["finish_reason"] != "length":
+            return status, answer
+        with self._changed:
+            self.held += 1
+            self._changed.wait_for(lambda: self._aborts > aborts or not self.has_first_weights)
+            self.held -= 1
+        reply["choices"][0]["finish_reason"] = "abort"
+        return status, json.dumps(reply).encode()

@@ -6,6 +6,7 @@ Ray's actors become threads, and the GPU workers become `Workers`. The engine is
 import collections
 import json
 import statistics
+import threading
 import time
 import types
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -20,11 +21,14 @@ from focus_rollouts import JobError, trainable
 from focus_rollouts.plugins._slime.versions import Versions
 from focus_rollouts.plugins._stream import Stream
 from plugged import FOLDS, MODEL, mean_reward
-from slime_servers import Engine, Router
-from transformers import AutoModelForCausalLM
+from slime_servers import Engine, Holding, Router
+from transformers import AutoModelForCausalLM, AutoTokenizer
+from waiting import wait_until
 
 PROMPTS = 64
 LEARNING_RATE = 0.02
+# In a fully asynchronous training, the replies to the prompt with this text span the first update.
+HELD = "the number 2."
 
 
 class Actor:
@@ -117,6 +121,8 @@ class SlimeTraining(Training):
 
     backward = None  # see `Workers`
     seconds_per_token = SECONDS_PER_TOKEN
+    function = "generate_rollout"
+    engine_class = Holding
 
     def start_server(self):
         self.engines = [self.new_engine()]
@@ -125,6 +131,7 @@ class SlimeTraining(Training):
         self.workers = Workers(self.dir, self.backward if self.has_gradients else None)
         self.requests_at_updates = []
         self.note_versions_at_submission()
+        self.end_the_held_group_first()
         tasks = map(self.scene.task, range(1, PROMPTS + 1))
         rows = [{"text": task["prompt"], "metadata": {"data_source": task["data_source"]}} for task in tasks]
         (self.dir / "tasks.jsonl").write_text("\n".join(map(json.dumps, rows)))
@@ -145,16 +152,42 @@ class SlimeTraining(Training):
 
         self.enterContext(mock.patch.object(Stream, "submit", noting))
 
+    def end_the_held_group_first(self):
+        """Lets no new group begin after the update until the held one has ended, so that a round takes that one."""
+        submit, release = Stream.submit, Stream.release
+        has_ended = threading.Event()
+
+        def watching(stream, tasks, deliver):
+            def delivering(index, group):
+                is_scored = deliver(index, group)
+                if HELD in str(tasks[index]):
+                    has_ended.set()
+                return is_scored
+
+            submit(stream, tasks, delivering)
+
+        def waiting(stream, version):
+            release(stream, version)
+            if not any(engine.has_first_weights for engine in self.engines):
+                wait_until("the held group has ended", has_ended.is_set)
+
+        self.enterContext(mock.patch.multiple(Stream, submit=watching, release=waiting))
+
     def assert_staleness(self, logged, of_oldest_token, step, rows):
         """The metric counts from a group's beginning. A group can begin just before a pause, and have no token until its end."""
         of_submission = step - min(self.submitted_at[row["group_id"]] for row in rows)
         self.assertIn(logged, range(of_oldest_token, of_submission + 1))
 
     def new_engine(self):
-        return self.enterContext(Engine(self.serve(f"--per-token={self.seconds_per_token}s")))
+        engine = self.enterContext(self.engine_class(self.serve(f"--per-token={self.seconds_per_token}s")))
+        if self.function == "generate_rollout_fully_async":
+            tokenizer = AutoTokenizer.from_pretrained(MODEL)
+            engine.is_chosen = lambda ids: HELD in tokenizer.decode(ids)
+        return engine
 
     def update_weights(self):
         running = sum(Server(engine.behind, self.dir).metric("num_requests_running") for engine in self.engines)
+        running += sum(engine.held for engine in self.engines)
         self.requests_at_updates.append(running)
         self.workers.send(self.engines)
         if running:  # A job that is not paused goes on before the next round begins.
@@ -214,15 +247,15 @@ class SlimeTraining(Training):
 
 class _Contract(SlimeTraining, AsyncContract):
     usual = ()
+    rounds_ahead = 1  # how many steps the weights that sample a round are behind its number
 
     def scene_with(self, **facts):
         # The trainers take no trees. The third round is the first that newer weights sample.
         return Scene(**facts | {"job": (FOLDS[3],), "steps": 4})
 
     def releasing_early(self):
-        """The number of a round is one higher than the version of the weights that sample it."""
         self.has_gradients = False
-        return mock.patch.object(Versions, "of_round", lambda _, number, label: number)
+        return mock.patch.object(Versions, "of_round", lambda _, number, label: number - self.rounds_ahead + 1)
 
     def without_the_pause(self):
         """The job must not see the labels either. It would notice the new one, and wait for a pause."""
@@ -250,7 +283,7 @@ class FullyAsync(_Contract):
 
 
 class OneStepOff(_Contract):
-    """The contract for `generate_rollout` under train_async.py. A subclass sets `usual = AsyncContract.usual`."""
+    """The contract for `generate_rollout` under miles' train_async.py. A subclass sets `usual = AsyncContract.usual`."""
 
     def assert_replies_cross_updates(self, rows):
         expected = [{0}, {0}, {1}, {3 if self.scene.restart else 2}]
