@@ -244,9 +244,11 @@ class MilesPluginTest(MilesTest):
             pickle.loads(sent)
 
     def test_flags_that_would_have_no_effect(self):
-        for flag in ("--partial-rollout", "--rm-type=math", "--apply-chat-template", "--length-penalty-coeff=0.5"):
+        for flag in ("--partial-rollout", "--rm-type=math", "--apply-chat-template"):
             with self.subTest(flag), self.assertRaisesRegex(ValueError, f"{flag.split('=')[0]} is "):
                 start(self.arguments([], flag))
+        with self.assertRaisesRegex(ValueError, "--length-penalty-coeff cannot be combined"):  # by miles' own parser
+            self.arguments([], "--length-penalty-coeff=0.5")
 
     def test_the_stand_ins_of_ci_have_only_what_miles_has(self):
         args = for_rollouts(miles_on_cpu.parsed(*slime_flags.LINE.split(), "--rollout-num-gpus=1"))
@@ -298,7 +300,9 @@ class ArraysTest(MilesTest):
 
 class PicturesTest(sighted.SightedTest, MilesTest):
     def test_each_row_has_its_tensors_and_miles_takes_its_older_split(self):
-        args = self.arguments([], f"--hf-checkpoint={sighted.model()}", '--multimodal-keys={"image": "shots"}')
+        # The order of the tasks decides the replies, and these must call for each image.
+        line = ['--multimodal-keys={"image": "shots"}', "--no-rollout-shuffle"]
+        args = self.arguments([], f"--hf-checkpoint={sighted.model()}", *line)
         tasks = [
             {
                 "text": f"<image>{sighted.QUESTION}",
