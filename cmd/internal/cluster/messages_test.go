@@ -38,6 +38,6 @@ func TestEveryFieldOfAMessageIsSent(t *testing.T) {
 	}
 	assert.Equal(t, []string{
 		"rollout.PictureFile", "dataset.Sample.infoText", "dataset.Sample.task", "dataset.Sample.source", "dataset.Sample.marks",
-		"dataset.Rows.unplayed", "dataset.Rows.memory", "dataset.Rows.prefixes", "dataset.Rows.files", "batch.Streak.last", "batch.Streak.groups", "batch.Streak.differingReplays",
+		"dataset.Rows.unplayed", "dataset.Rows.memory", "dataset.Rows.prefixes", "dataset.Rows.files", "engine.Streak.last", "engine.Streak.groups", "engine.Streak.differingReplays",
 	}, lost, "only readers set infoText and task, memory, prefixes and marks are no data, and pictures travel by themselves, and the owner knows the group; result.Unplayed and result.Failure have the others")
 }
