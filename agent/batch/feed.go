@@ -1,7 +1,9 @@
 package batch
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -95,6 +97,7 @@ func (f *feed) listTasks(ctx context.Context) ([]rollout.Task, error) {
 		for i := range tasks {
 			if tasks[i].ID == "" {
 				tasks[i].ID = rollout.TaskID(strconv.Itoa(i))
+				tasks[i].Index = cmp.Or(tasks[i].Index, i)
 			}
 		}
 		return tasks, nil
@@ -136,6 +139,10 @@ func (f *feed) playable(ctx context.Context, t rollout.Task) error {
 		return errors.New("it has no ID")
 	case t.Source != "" || t.Solved != nil:
 		return errors.New("its Source and Solved are for the mixtures and the starts of a job file; leave them out")
+	case len(t.Truth) > 0 && !json.Valid(t.Truth) || len(t.Meta) > 0 && !json.Valid(t.Meta):
+		return errors.New("its Truth or Meta is not JSON; write it with json.Marshal")
+	case slices.ContainsFunc(t.Messages, hasUnknownRole):
+		return errors.New("each of its Messages needs one of the roles system, user, assistant and tool")
 	case len(t.Messages) == 0 && can.Task == nil && can.List == nil && !can.WritesPrompt:
 		return errors.New("it has no Messages, and the environment writes no prompt")
 	case len(t.Tools) > 0 && can.RowTools && !wiring.ShowsRowTools(can, f.hasTools):
@@ -153,6 +160,10 @@ func (f *feed) playable(ctx context.Context, t rollout.Task) error {
 		return nil
 	}
 	return blame.Await(ctx, func() error { return can.CheckTask(ctx, t) })
+}
+
+func hasUnknownRole(m rollout.Message) bool {
+	return !slices.Contains([]rollout.Role{rollout.RoleSystem, rollout.RoleUser, rollout.RoleAssistant, rollout.RoleTool}, m.Role)
 }
 
 func (f *feed) Next(ctx context.Context) (rollout.Task, error) {

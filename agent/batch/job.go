@@ -33,7 +33,8 @@ type Job struct {
 		Validate() error
 		Strategy() search.Strategy
 	}
-	// Credit computes the advantages. Options that are all zero mean [credit.DefaultOptions].
+	// Credit computes the advantages. Options that are all zero mean [credit.DefaultOptions]. To change one, start from
+	// those, and name the Method too.
 	// Default: the estimator that Search names, or RLOO.
 	Credit credit.Estimator
 	// Rewards score the rollouts, and their values are added up. They replace the rewards of the environment, unless
@@ -47,8 +48,9 @@ type Job struct {
 
 	// Count is the number of tasks that the environment makes. Default: all that it lists.
 	Count int
-	// Tasks takes the place of Count. A task without an ID gets its index. To play a task again with new samples, give
-	// it another Draw. A Seed of 0 is derived from the ID, as in a task file, unless the environment has made the task.
+	// Tasks takes the place of Count. A task without an ID gets its index as ID and Index. To play a task again with new
+	// samples, give it another Draw.
+	// A Seed of 0 is derived from the ID, as in a task file, unless the environment has made the task.
 	Tasks []rollout.Task
 	// Feed takes the place of Count and Tasks, if the tasks are not known in advance. Seeds are derived as in Tasks.
 	Feed Feed
@@ -75,6 +77,7 @@ type Job struct {
 type Feed interface {
 	// Next waits for a task, which needs an ID. It is called when another rollout may start, and not again before it has
 	// returned. It must return when ctx ends. [io.EOF] ends the run. So does another error, after the tasks that have begun.
+	// A feed without any task is an error.
 	Next(ctx context.Context) (rollout.Task, error)
 	// Done gets [rollout.Task.Key] of each task once, with a nil error if its group is stored. After an error, the feed
 	// may give the task again. Done is called from several goroutines and must not wait.
@@ -85,7 +88,8 @@ type Feed interface {
 type Group struct {
 	Task rollout.Task
 	Tree *search.Tree
-	// Rows has the training sequences with their advantages, as [dataset.Writer.Write] takes them.
+	// Rows has the training sequences with their advantages, as [dataset.Writer.Write] takes them. It has none if all
+	// rollouts failed before their first reply.
 	Rows dataset.Rows
 }
 

@@ -286,6 +286,18 @@ func TestAMistakeIsRefusedBeforeAnythingIsWritten(t *testing.T) {
 		"needs a value model":      func(j *batch.Job) { j.Search = byValue },
 		"Ask, so use cmd.Job":      func(j *batch.Job) { j.Search = search.Func{Run: asks} },
 		"a memory of earlier":      func(j *batch.Job) { j.Search = search.Func{Run: asks, UsesState: true} },
+		"Agent.Env: is missing": func(j *batch.Job) {
+			j.Agent.Env = nil
+			j.Rewards = []reward.Reward{reward.Env()}
+		},
+		"is not JSON": func(j *batch.Job) {
+			j.Count = 0
+			j.Tasks = []rollout.Task{{Truth: []byte("eighteen")}}
+		},
+		"one of the roles": func(j *batch.Job) {
+			j.Count = 0
+			j.Tasks = []rollout.Task{{Messages: []rollout.Message{{Role: "human", Content: "Well?"}}}}
+		},
 		"comes twice": func(j *batch.Job) {
 			j.Count = 0
 			j.Tasks = queueOf(*j, 1, 1).tasks

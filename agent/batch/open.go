@@ -94,7 +94,8 @@ func (j Job) validate() error {
 		}
 	}
 	refuse(j.Agent.Policy == nil, "Agent.Policy: is missing; tinylm.NewPolicy and server.Open make one")
-	refuse(j.Agent.Env == nil && len(j.Rewards) == 0, "Agent.Env: is missing; give an environment, or Rewards that score single replies")
+	scoresItself := slices.ContainsFunc(j.Rewards, func(r reward.Reward) bool { return !r.ReadsEnv || r.Name != reward.Env().Name })
+	refuse(j.Agent.Env == nil && !scoresItself, "Agent.Env: is missing; give an environment, or Rewards that score single replies")
 	refuse(j.Count < 0, "Count: is less than 0")
 	refuse(j.Concurrency < 0, "Concurrency: is less than 0")
 	refuse(j.Count != 0 && j.Tasks != nil || j.Feed != nil && (j.Count != 0 || j.Tasks != nil), "set only one of Count, Tasks and Feed")

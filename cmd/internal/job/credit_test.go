@@ -13,6 +13,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/batch/shaping"
+	"focus/internal/batch/wiring"
 	"focus/internal/config"
 	"focus/internal/testkit/slowtest"
 	"focus/policy/scripted"
@@ -274,7 +275,7 @@ func TestCreditRunsHaveAllCases(t *testing.T) {
 
 func TestEstimatorIsStoredWithItsRules(t *testing.T) {
 	e := EstimatorOf(credit.Estimator{Method: credit.DefaultFoldShape(), Options: credit.DefaultOptions()}, new(shaping.DefaultFoldRules()))
-	b, err := json.Marshal(e)
+	b, err := json.Marshal(wiring.EstimatorParams{ID: e.ID, Options: e.Options, Fold: e.Fold})
 	require.NoError(t, err)
 	require.Contains(t, string(b), `{"id":"fold.shape{grpo}(0,1)","options":{"value":"child-mean",`)
 	require.Contains(t, string(b), `"fold":{"failed_call":-1,"rejected_fold":-1,"unfolded":-1,"unfolded_tokens":0,"never_folded":0}}`)
