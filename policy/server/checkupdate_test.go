@@ -67,7 +67,7 @@ func TestOnlyServersThatGetWorkMustAgreeAfterAnUpdate(t *testing.T) {
 			answers.Store("a/weight_checker", `{"checksums": {"dp0:tp0:model.norm.weight": "new"}}`)
 			a.SetWeights("1")
 			b.SetWeights(label)
-			can.Backend.SetVersion("1")
+			require.NoError(t, can.Backend.SetVersion("1"))
 			require.Equal(t, fails, can.Backend.CheckUpdate() != nil)
 			require.Equal(t, fails, can.Backend.UpdateMetrics()["update/changed_tensors"] == 0)
 		})

@@ -12,7 +12,7 @@ func TestServersMaySleepAfterTheLastReply(t *testing.T) {
 		a := c.start("a", steady())
 		p := c.policy("a")
 		require.True(t, p.Capabilities().Score)
-		p.Abilities().Backend.SetVersion("1")
+		require.NoError(t, p.Abilities().Backend.SetVersion("1"))
 		require.Equal(t, "a:1", play(t.Context(), t, p, 8))
 		sent := a.Stats().Requests
 		time.Sleep(time.Minute)

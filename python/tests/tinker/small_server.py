@@ -49,8 +49,9 @@ class SmallServer(ThreadingHTTPServer):
     """Serves the model in a folder, whose path is the name of the base model.
 
     divides: Divides the loss by each sequence's length and by the number of sequences, as SkyRL's server does.
-        Like that server, it then leaves out the None before the logprobs of a prompt, gives the gradient of an
-        unloaded model to the next model in its adapter, and lacks the routes that only the hosted service has.
+        Like that server, it then leaves out the None before the logprobs of a prompt, and gives the gradient of an
+        unloaded model to the next model in its adapter.
+    is_hosted: Has the routes that only the hosted service has. A server that divides from its start lacks them.
     on_submit, on_result: Get each request for a sample when it arrives, and before it is sampled. They may wait, or raise
         a `Fault`.
     logprobs: raw, tempered or processed.
@@ -66,6 +67,7 @@ class SmallServer(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.folder = folder
         self.divides = divides
+        self.is_hosted = not divides
         self.models = [folder]  # what it says that it serves
         self.key = guard.KEY
         self.on_submit: Callable[[Json], object] = lambda _: None
@@ -110,7 +112,7 @@ class SmallServer(ThreadingHTTPServer):
         match route.removeprefix("/api/v1/").split("/"):
             case ["client", "config"]:
                 return self.client_config
-            case ["client", "dynamic_config"] | ["cancel_future"] | ["sessions", _, "finish"] if not self.divides:
+            case ["client", "dynamic_config"] | ["cancel_future"] | ["sessions", _, "finish"] if self.is_hosted:
                 return {}
             case ["healthz"]:
                 return {"status": "ok"}

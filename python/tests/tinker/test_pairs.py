@@ -47,6 +47,7 @@ class Front(SmallServer):
             "seed": params.get("seed") or 0,
             "stop": [stop for stop in stops if isinstance(stop, str)],
             "stop_token_ids": [stop for stop in stops if isinstance(stop, int)],
+            "logprobs": 0,
             "echo": body.get("prompt_logprobs"),
             "request_id": str(uuid.uuid4()),
         }

@@ -67,7 +67,7 @@ class RecipeTest(unittest.TestCase):
         self.assertIn("fold", {row["kind"] for rows in batches for row in rows})
 
     def test_the_gradient_of_a_dead_process_is_not_trained_on_skyrls_server(self):
-        self.server.divides = True
+        self.server.divides, self.server.is_hosted = True, False
         (self.folder / "score.py").write_text(REWARD)
         flags = ["--skyrl", "--steps", "2", "--set", SCORED, "--set", "agent.max_steps=1"]
         # The second process begins a new training, and the third one loads step 1.
@@ -78,7 +78,7 @@ class RecipeTest(unittest.TestCase):
         self.assertEqual(self.final_training().steps, [batches[1], batches[3]])
 
     def test_the_newest_sdk_is_told_which_one_reaches_skyrls_server(self):
-        self.server.divides = True
+        self.server.is_hosted = False
         command = [sys.executable, "tinker/train.py", self.server.folder, "--skyrl"]
         environment = os.environ | guard.environment(self.server.url)
         done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True, check=False)
