@@ -100,7 +100,7 @@ def follow(args: Namespace, file: JobFile, defaults: Mapping[str, object]) -> di
     top = 0
     if args.use_score_centering:
         # With top-p, slime centers over the whole mask. Its parser then refuses the flag for top-k, but not the key.
-        top = how.top_k if has_top_p and not lacks_top_k else args.score_centering_top_k
+        top = (how.top_k or 0) if has_top_p and not lacks_top_k else args.score_centering_top_k
         add_top_k = (
             "write `rollout_top_k: 128` into the file of --custom-config-path. "
             "That needs SGLang 1.0, so keep --rollout-top-p 1 in slime's own image"
