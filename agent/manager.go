@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 
 	contexts "focus/context"
@@ -30,12 +31,12 @@ type compactor struct {
 	foldRules
 	position int
 	can      *contexts.Abilities
-	// wrapsBuiltIn says that a wrapper may edit the messages before a built-in manager gets them.
-	wrapsBuiltIn bool
+	// wrapsPlanner says that a wrapper may edit the messages before the manager that plans gets them.
+	wrapsPlanner bool
 }
 
 func abilitiesOf(manager contexts.Manager) *abilities {
-	can := manager.Abilities()
+	can := contexts.AbilitiesOf(manager)
 	all := &abilities{defaults: can.Defaults, tools: can.Schemas, checkPolicy: can.CheckPolicy, initialize: can.Initialize}
 	for position, member := range contexts.Members(manager) {
 		all.faults = append(all.faults, managerFault(member.Manager))
@@ -48,7 +49,7 @@ func abilitiesOf(manager contexts.Manager) *abilities {
 }
 
 func newCompactor(methods contexts.Compactor, member contexts.Member, position int) compactor {
-	can := member.Manager.Abilities()
+	can := contexts.AbilitiesOf(member.Manager)
 	rules := foldRules{inReply: can.InReply, whenFull: can.WhenFull, whenTight: can.WhenTight}
 	switch {
 	case member.NoStep:
@@ -56,7 +57,16 @@ func newCompactor(methods contexts.Compactor, member contexts.Member, position i
 	case can.StepOnlyIfAsked:
 		rules.cost = stepIfAsked
 	}
-	return compactor{Compactor: methods, foldRules: rules, position: position, can: &can, wrapsBuiltIn: can.OnlyAppends != nil && !member.OnlyAppends()}
+	return compactor{Compactor: methods, foldRules: rules, position: position, can: &can, wrapsPlanner: wrapsPlanner(member.Manager, &can)}
+}
+
+// wrapsPlanner reports whether m has its Plan from a manager inside it. A pointer to a manager is no wrapper.
+func wrapsPlanner(m contexts.Manager, can *contexts.Abilities) bool {
+	if can.Plan == nil || can.Planner == nil {
+		return false
+	}
+	outer, planner := reflect.TypeOf(m), reflect.TypeOf(can.Planner)
+	return outer != planner && outer != reflect.PointerTo(planner)
 }
 
 // managerFault returns an error if a member of a list, or a single manager, would not work as it was written.
@@ -67,16 +77,21 @@ func managerFault(m contexts.Manager) error {
 	if err := (contexts.Member{Manager: m}).Check(); err != nil {
 		return err
 	}
-	can := m.Abilities()
+	can := contexts.AbilitiesOf(m)
 	_, compacts := contexts.CompactorOf(m)
+	// PrefixSummary drops its plan if a wrapper has edited the messages. That is not known of a user's manager.
+	_, noticesEdits := can.Planner.(*contexts.PrefixSummary)
 	switch {
 	case slices.ContainsFunc(can.Members, isCompactor):
 		return fmt.Errorf("the context manager %T embeds a list, which Combine and WithoutStep make: wrap the managers of that list, or combine it with them", m)
 	case can.WhenFull && !compacts:
 		return fmt.Errorf("the context manager %T has a trigger but no Compact method", m)
-	case can.Plan != nil && (can.ShouldPlan == nil || can.MaxNotesTokens == nil):
+	case can.Plan != nil && (can.ShouldPlan == nil || can.MaxNotesTokens == nil || can.Planner == nil):
 		// The tokens of planned notes must be reserved, so their limit must be known.
-		return fmt.Errorf("the context manager %T has Plan among its abilities: set ShouldPlan and MaxNotesTokens too", m)
+		return fmt.Errorf("the context manager %T has Plan among its abilities: set ShouldPlan, MaxNotesTokens and Planner too", m)
+	case wrapsPlanner(m, &can) && !noticesEdits:
+		return fmt.Errorf("the context manager %T wraps %T, whose Plan would not pass the wrapper: in the wrapper's method Abilities, set Plan to nil, "+
+			"or wrap Plan too and set Planner to the wrapper", m, can.Planner)
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func (st *step) makePlan(ctx context.Context) error {
 		c.Agent, c.Asked = nil, nil
 		c.State, c.Workspace = nil, nil
 		c.Rollout.Env, c.Rollout.Workspace = nil, nil
-		st.setPlan(&plan{Plan: made, position: m.position, tokens: tokens, from: *c, replacesLost: replacesLost, waits: m.wrapsBuiltIn})
+		st.setPlan(&plan{Plan: made, position: m.position, tokens: tokens, from: *c, replacesLost: replacesLost, waits: m.wrapsPlanner})
 		return nil
 	}
 	return nil

@@ -29,6 +29,7 @@ func (m planning) Abilities() contexts.Abilities {
 	can := m.once.Abilities()
 	can.ShouldPlan = m.shouldPlan
 	can.Plan = m.plan
+	can.Planner = m
 	can.MaxNotesTokens = func(contexts.Agent) int { return m.tokens }
 	return can
 }
@@ -63,6 +64,35 @@ func TestTheFirstManagerThatCanPlanDoes(t *testing.T) {
 	}
 	down := errors.New("down")
 	assert.ErrorIs(t, stepOf(t, nil, planning{err: down}).planAhead(t.Context()), down)
+}
+
+// replanning wraps a manager that plans, and changes its abilities.
+type replanning struct {
+	contexts.Manager
+	change func(self contexts.Manager, can *contexts.Abilities)
+}
+
+func (m replanning) Abilities() contexts.Abilities {
+	can := m.Manager.Abilities()
+	m.change(m, &can)
+	return can
+}
+
+func TestNoPlanPassesByAWrapper(t *testing.T) {
+	assert.ErrorContains(t, managerFault(struct{ contexts.Manager }{planning{}}), "wraps agent.planning, whose Plan would not pass")
+	assert.ErrorContains(t, managerFault(struct{ planning }{}), "wraps agent.planning, whose Plan would not pass")
+	unnamed := replanning{planning{}, func(_ contexts.Manager, can *contexts.Abilities) { can.Planner = nil }}
+	assert.ErrorContains(t, managerFault(unnamed), "and Planner too")
+
+	withoutPlan := replanning{planning{}, func(_ contexts.Manager, can *contexts.Abilities) { can.Plan = nil }}
+	assert.False(t, stepOf(t, nil, withoutPlan).agent.manager.plans)
+
+	withOwnPlan := replanning{planning{}, func(self contexts.Manager, can *contexts.Abilities) { can.Planner = self }}
+	for _, m := range []contexts.Manager{planning{}, &planning{}, withOwnPlan} {
+		st := stepOf(t, nil, m)
+		require.NoError(t, st.planAhead(t.Context()))
+		assert.True(t, st.currentPlan().isWorthSending(st.state), "%T", m)
+	}
 }
 
 func TestNoPlanIsMadeThatNoPromptCouldUse(t *testing.T) {

@@ -412,7 +412,7 @@ func TestAWrapperThatCannotWorkIsRefused(t *testing.T) {
 		"sets the field Initialize":           contexts.WithoutStep(initializing{}),
 		"sets WhenFull and WhenTight":         overflowing{recent},
 		"has a method Check or Relieve":       contexts.KeepRecent{Trigger: contexts.NewAnyOf(relieving{})},
-		"set ShouldPlan and MaxNotesTokens":   halfPlanner{},
+		"set ShouldPlan, MaxNotesTokens and":  halfPlanner{},
 		"wrap the managers of that list":      struct{ contexts.Manager }{contexts.WithoutStep(recent)},
 		"embeds a list":                       struct{ *contexts.List }{contexts.WithoutStep(recent)},
 		"no Compact method":                   contexts.AppendOnly{Base: recent.Base},

@@ -76,6 +76,14 @@ type Abilities struct {
 	// in the background. Each needs the other, and MaxNotesTokens.
 	ShouldPlan func(rs rollout.State, p policy.Prompt, a Agent) bool
 	Plan       func(ctx context.Context, c Compaction) (Plan, error)
+	// Planner is the manager that has set Plan, which needs it. A plan does not pass the Compact of a wrapper, so the
+	// agent refuses a wrapper of the Planner, unless that is a [PrefixSummary]. Such a wrapper sets Plan to nil, or wraps
+	// Plan too and names itself here.
+	Planner Manager
+
+	// CallsOthers says that the manager holds other managers in its fields, and has copied those of their abilities that
+	// it needs. Without it, the agent refuses a manager that embeds [Base] and holds another one.
+	CallsOthers bool
 
 	// OnlyAppends reports whether m changes no prompt between two compactions, so that rewards can read the ids as
 	// they are. m is the outermost wrapper. It may have its own Prepare, so a manager vouches only for itself.
@@ -92,11 +100,22 @@ type Abilities struct {
 }
 
 // AbilitiesOf returns the abilities of a manager. For nil they are those of [AppendOnly], which is the agent's default.
-func AbilitiesOf(m Manager) Abilities {
+// If m wraps nil, their CheckPolicy returns an error, so no agent accepts them.
+func AbilitiesOf(m Manager) (can Abilities) {
 	if m == nil {
 		return AppendOnly{}.Abilities()
 	}
+	defer func() {
+		if p := recover(); p != nil {
+			can = refusedAbilities(nilPartError("context manager", m, p))
+		}
+	}()
 	return m.Abilities()
+}
+
+// nilPartError explains the panic p in the method Abilities of a manager or a trigger.
+func nilPartError(kind string, part, p any) error {
+	return fmt.Errorf("the %s %T panics in Abilities, as one does that is nil or wraps nil: give it a %[1]s to wrap, and check the error of that one's constructor (%[3]v)", kind, part, p)
 }
 
 // is reports whether m itself is a T or a pointer to one, and not a wrapper of it.
@@ -108,11 +127,14 @@ func is[T any](m Manager) bool {
 	return false
 }
 
-// abilitiesOfNil are the abilities of a nil pointer to a built-in manager. No agent accepts them.
+// abilitiesOfNil are the abilities of a nil pointer to a built-in manager.
 func abilitiesOfNil(m Manager) Abilities {
-	return Abilities{lacksCompact: func(Manager) bool { return false }, CheckPolicy: func(policy.Policy) error {
-		return fmt.Errorf("the context manager is a nil %T: check the error of its constructor", m)
-	}}
+	return refusedAbilities(fmt.Errorf("the context manager is a nil %T: check the error of its constructor", m))
+}
+
+// refusedAbilities returns abilities that each agent refuses with err.
+func refusedAbilities(err error) Abilities {
+	return Abilities{lacksCompact: func(Manager) bool { return false }, CheckPolicy: func(policy.Policy) error { return err }}
 }
 
 // Manages reports whether m may remove or replace messages.

@@ -72,12 +72,13 @@
 //
 // Rules for a wrapper:
 //
-//   - One that also embeds [Base] is refused, because it would have the abilities of Base. To use only the Compact of
-//     another manager, hold that as a [Compactor] or by its own type.
+//   - One that also embeds [Base] is refused, because it would have the abilities of Base. To call another manager
+//     without its rules, such as its cap of penalties, set CallsOthers in the [Abilities].
 //   - Each reply that the wrapped manager samples joins the rollout once, whatever result the wrapper returns.
 //   - A second call of a built-in Compact has new seeds, so a wrapper can retry. Make such calls one after another.
 //   - A wrapped [PrefixSummary] asks for its planned notes only when they are due, because the wrapper may edit the
-//     messages first. The rollouts are the same, but they wait for the notes.
+//     messages first. The rollouts are the same, but they wait for the notes. A wrapper of another manager that
+//     plans is refused; see [Abilities].Planner.
 //   - A [List] that compacts cannot be wrapped. Wrap its managers.
 //
 // A [Trigger] is wrapped in the same way.

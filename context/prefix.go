@@ -132,6 +132,7 @@ func (m *PrefixSummary) Abilities() Abilities {
 	can.MaxNotesTokens = m.maxNotesTokens
 	if m.cfg.BackgroundTokens > 0 {
 		can.ShouldPlan, can.Plan = m.shouldPlan, m.plan
+		can.Planner = m
 	}
 	can.OnlyAppends = is[PrefixSummary]
 	can.Options = m.Config()

@@ -52,7 +52,7 @@ func decidesItself(m Manager) bool {
 
 // LacksTrigger reports whether the manager has a Compact, but neither a trigger nor a ShouldCompact of its own.
 func (m Member) LacksTrigger() bool {
-	if _, ok := CompactorOf(m.Manager); !ok || Compacts(m.Manager) || m.Manager.Abilities().OnlyKeepsData {
+	if _, ok := CompactorOf(m.Manager); !ok || Compacts(m.Manager) || AbilitiesOf(m.Manager).OnlyKeepsData {
 		return false
 	}
 	ended, cancel := context.WithCancel(context.Background())
@@ -66,13 +66,13 @@ func (m Member) Check() error {
 	if can.lacksCompact == nil {
 		return fmt.Errorf("the context manager %T makes its abilities from nothing, which loses their defaults: begin with the Abilities() of contexts.Base, or of the manager that it wraps", m.Manager)
 	}
-	for _, field := range heldBesideBase(reflect.ValueOf(m.Manager), maxWrappers) {
-		// A manager may use the Compact or the tools of another, if it says itself when they are due.
-		isHelper := field.Type.Kind() != reflect.Interface && (can.WhenFull || len(can.Schemas) > 0 || decidesItself(m.Manager))
-		if !isHelper {
-			return fmt.Errorf("the context manager %T embeds Base, which hides the abilities of the manager in its field %s: embed that manager in place of Base. "+
-				"To use only its Compact, give the field the type contexts.Compactor, and set the Trigger of Base", m.Manager, field.Name)
-		}
+	if can.CallsOthers {
+		return nil
+	}
+	// The rules of the other manager decide rewards: what a fold costs, when it is due, and the cap of its penalties.
+	if field := heldBesideBase(reflect.ValueOf(m.Manager), maxWrappers); field != "" {
+		return fmt.Errorf("the context manager %T embeds Base, which hides the abilities of the manager in its field %s: embed that manager in place of Base, "+
+			"and give it the trigger. If the rules of Base are meant to hold, set CallsOthers in the method Abilities", m.Manager, field)
 	}
 	return nil
 }
@@ -80,32 +80,46 @@ func (m Member) Check() error {
 // maxWrappers limits how deep managers are checked, because they can refer to each other.
 const maxWrappers = 8
 
-// heldBesideBase returns each field that holds a manager in a struct which also embeds [Base] or [AppendOnly]. It looks
-// at v and at the managers inside it.
-func heldBesideBase(v reflect.Value, depth int) (found []reflect.StructField) {
-	for v.Kind() == reflect.Interface || v.Kind() == reflect.Pointer {
-		v = v.Elem()
-	}
+// heldBesideBase returns the name of a field that holds a manager in a struct which also embeds [Base] or [AppendOnly],
+// or "". It looks at v and at the managers inside it.
+func heldBesideBase(v reflect.Value, depth int) string {
+	v = concrete(v)
 	if v.Kind() != reflect.Struct || depth == 0 {
-		return nil
+		return ""
 	}
-	var held []reflect.StructField
+	var held string
 	embedsBase := false
 	for field, value := range v.Fields() {
-		switch field.Type {
-		case reflect.TypeFor[Base](), reflect.TypeFor[*Base](), reflect.TypeFor[AppendOnly]():
-			embedsBase = embedsBase || field.Anonymous
+		if !implements[Compactor](field.Type) {
 			continue
 		}
-		manager := reflect.TypeFor[Manager]()
-		isManager := field.Type.Implements(manager) || reflect.PointerTo(field.Type).Implements(manager)
-		if isManager && (value.Kind() == reflect.Struct || !value.IsZero()) {
-			held = append(held, field)
-			found = append(found, heldBesideBase(value, depth-1)...)
+		value = concrete(value)
+		switch {
+		case !value.IsValid():
+		case value.Type() == reflect.TypeFor[Base](), value.Type() == reflect.TypeFor[AppendOnly]():
+			embedsBase = embedsBase || field.Anonymous
+		case implements[Manager](value.Type()):
+			if inner := heldBesideBase(value, depth-1); inner != "" {
+				return inner
+			}
+			held = field.Name
 		}
 	}
 	if embedsBase {
-		return append(held, found...)
+		return held
 	}
-	return found
+	return ""
+}
+
+// concrete returns the value behind all interfaces and pointers. It is not valid if one of them is nil.
+func concrete(v reflect.Value) reflect.Value {
+	for v.Kind() == reflect.Interface || v.Kind() == reflect.Pointer {
+		v = v.Elem()
+	}
+	return v
+}
+
+// implements reports whether t, or a pointer to it, has the methods of I.
+func implements[I any](t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[I]()) || reflect.PointerTo(t).Implements(reflect.TypeFor[I]())
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // besideBase forwards to a manager, but has the abilities of Base.
-type besideBase[M contexts.Manager] struct {
+type besideBase[M contexts.Compactor] struct {
 	contexts.Base
 	inner M
 }
@@ -41,6 +41,15 @@ type borrowing struct {
 
 func (m borrowing) Compact(ctx context.Context, c contexts.Compaction) (contexts.Result, error) {
 	return m.notes.Compact(ctx, c)
+}
+
+// onPurpose has the rules of Base, and says so.
+type onPurpose struct{ borrowing }
+
+func (m onPurpose) Abilities() contexts.Abilities {
+	can := m.Base.Abilities()
+	can.CallsOthers = true
+	return can
 }
 
 // thirdTurn has its own ShouldCompact and Compact.
@@ -70,12 +79,35 @@ func TestAManagerThatLosesAbilitiesIsRefused(t *testing.T) {
 		besideBase[contexts.Manager]{inner: masks}, &besideBase[contexts.Manager]{triggered, masks},
 		besideBase[*contexts.Summarize]{inner: notes}, borrowing{notes: notes},
 		forwarding{inner: besideBase[contexts.Manager]{inner: masks}},
+		borrowing{triggered, notes}, thirdTurn{borrowing{notes: notes}}, besideBase[contexts.Compactor]{triggered, masks},
 	} {
 		assert.ErrorContains(t, refusal(m), "hides the abilities of the manager in its field", i)
 	}
 	assert.ErrorContains(t, refusal(fromNothing{}), "begin with the Abilities() of contexts.Base")
-	assert.Positive(t, walkWith(t, borrowing{triggered, notes}, 0).Compactions)
-	assert.NoError(t, refusal(thirdTurn{borrowing{notes: notes}}))
+	assert.Positive(t, walkWith(t, struct{ contexts.Manager }{onPurpose{borrowing{triggered, notes}}}, 0).Compactions)
+	assert.NoError(t, refusal(struct {
+		*contexts.Summarize
+		fallback contexts.Manager
+	}{notes, masks}), "it has the abilities of what it embeds")
+}
+
+func TestAWrapperOfNilIsRefused(t *testing.T) {
+	var manager struct{ contexts.Manager }
+	var trigger struct{ contexts.Trigger }
+	for want, all := range map[string][]contexts.Manager{
+		"the context manager .* wraps nil": {manager, forwarding{}, &thirdTurn{}, (*Recent)(nil), combine(t, manager), contexts.WithoutStep(manager)},
+		"the trigger .* wraps nil": {
+			contexts.KeepRecent{Trigger: trigger}, Recent{contexts.Base{Trigger: forwardingTrigger{}}}, Recent{contexts.Base{Trigger: (*contexts.Turns)(nil)}},
+			summarize(t, contexts.SummarizeConfig{Trigger: contexts.NewAnyOf(trigger)}), mask(t, contexts.MaskConfig{Trigger: trigger}),
+		},
+	} {
+		for i, m := range all {
+			contexts.Member{Manager: m}.LacksTrigger() // a job asks this before it makes the agent
+			_, err := agent.New(agent.Config{Policy: scripted.New(walker), Env: environment(t, envConfig{}), Context: m})
+			require.Error(t, err, i)
+			assert.Regexp(t, want, err.Error(), i)
+		}
+	}
 }
 
 type byPointer struct{ contexts.Manager }

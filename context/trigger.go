@@ -55,11 +55,16 @@ type TriggerAbilities struct {
 }
 
 // abilitiesOfTrigger returns the abilities of a trigger, which may be nil.
-func abilitiesOfTrigger(t Trigger) TriggerAbilities {
+func abilitiesOfTrigger(t Trigger) (can TriggerAbilities) {
 	if t == nil {
 		return TriggerAbilities{}
 	}
-	can := t.Abilities()
+	defer func() {
+		if p := recover(); p != nil {
+			can.fault = nilPartError("trigger", t, p)
+		}
+	}()
+	can = t.Abilities()
 	switch t.(type) {
 	case interface{ Check(any) error }, interface{ Relieve(any) (any, error) }:
 		// Such a method is refused, because a wrapper would lose it.

@@ -173,6 +173,7 @@ func (m *manager) Abilities() contexts.Abilities {
 	can.InReply = m.defined.InReply
 	can.StepOnlyIfAsked = m.base == nil
 	can.NoMessages = true
+	can.CallsOthers = true
 	// Without tools, Python changes prompts only by rewriting the conversation.
 	can.OnlyAppends = func(outermost contexts.Manager) bool { return outermost == m && m.tools == nil }
 	if m.base != nil {

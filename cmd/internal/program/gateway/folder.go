@@ -38,7 +38,7 @@ func newFolder(c agent.Config) (*folder, error) {
 	for _, member := range contexts.Members(c.Context) {
 		_, compacts := contexts.CompactorOf(member.Manager)
 		acts = acts || compacts
-		if notes, ok := member.Manager.Abilities().Options.(contexts.SummarizeConfig); ok && notes.ReplaceRequest {
+		if notes, ok := contexts.AbilitiesOf(member.Manager).Options.(contexts.SummarizeConfig); ok && notes.ReplaceRequest {
 			f.replacesRequests = true
 		}
 	}
