@@ -17,6 +17,7 @@ import (
 
 	"focus/agent"
 	"focus/agent/batch"
+	contexts "focus/context"
 	"focus/dataset"
 	"focus/env"
 	"focus/env/calculator"
@@ -281,6 +282,8 @@ func TestAMistakeIsRefusedBeforeAnythingIsWritten(t *testing.T) {
 		"agent.max_tokens: -1":     func(j *batch.Job) { j.Agent.MaxTokens = -1 },
 		"sampling.temperature":     func(j *batch.Job) { j.Agent.Sampling.Temperature = math.NaN() },
 		"search: size is 0":        func(j *batch.Job) { j.Search = search.Group{} },
+		"credit: the Method":       func(j *batch.Job) { j.Credit.Method = struct{ credit.Method }{} },
+		"wraps nil":                func(j *batch.Job) { j.Agent.Context = struct{ contexts.Manager }{} },
 		"on_error":                 func(j *batch.Job) { j.OnError = "ignore" },
 		"IgnoreWarnings":           func(j *batch.Job) { j.IgnoreWarnings = []string{"everything"} },
 		"needs a value model":      func(j *batch.Job) { j.Search = byValue },

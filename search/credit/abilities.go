@@ -1,5 +1,10 @@
 package credit
 
+import (
+	"errors"
+	"fmt"
+)
+
 // Abilities says what a [Method] needs and how it counts. A wrapper that embeds a method has the same abilities, so ask
 // for them and never for the type of a method.
 type Abilities struct {
@@ -85,10 +90,29 @@ func (m Combine) Abilities() Abilities {
 	return sum
 }
 
-// Abilities returns those of the method. They are empty if it is missing.
+// Abilities returns those of the method. They are empty if it is missing, or wraps nil.
 func (e Estimator) Abilities() Abilities {
-	if e.Method == nil {
-		return Abilities{}
+	can, _ := abilitiesOf(e.Method) // Validate reports the error
+	return can
+}
+
+// abilitiesOf returns the abilities of m, or an error if m is missing or wraps nil.
+func abilitiesOf(m Method) (_ Abilities, err error) {
+	if m == nil {
+		return Abilities{}, errors.New("the Method is missing; for groups, use credit.Chain{Base: credit.BaseRLOO}")
 	}
-	return e.Method.Abilities()
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("the Method %T panics in Abilities, as one does that is nil or wraps nil: give it a method to wrap (%v)", m, p)
+		}
+	}()
+	return m.Abilities(), nil
+}
+
+// validateMethod is m.Validate for a method that may be missing, or wrap nil.
+func validateMethod(m Method) error {
+	if _, err := abilitiesOf(m); err != nil {
+		return err
+	}
+	return m.Validate()
 }

@@ -48,3 +48,18 @@ func TestASumHasTheNeedsOfItsWrappedTerms(t *testing.T) {
 	can.Terms = nil
 	assert.Equal(t, Abilities{ByTurn: true, ReadsShaping: true, ReadsMistakes: true, Discounts: true, CountsRollouts: true}, can)
 }
+
+func TestAWrapperOfNilIsRefused(t *testing.T) {
+	for want, all := range map[string][]Method{
+		"wraps nil":                       {struct{ Method }{}, renamed{}, (*Chain)(nil), Combine{[]Term{{1, Pairs{}}, {1, renamed{}}}}},
+		"terms[0]: the Method is missing": {Combine{[]Term{{Weight: 1}}}},
+	} {
+		for _, m := range all {
+			e := Estimator{m, DefaultOptions()}
+			assert.False(t, e.Abilities().ByTurn, "a job reads the abilities first")
+			assert.ErrorContains(t, e.Validate(), want)
+			_, err := e.Estimate(groupWithLots().Tree)
+			assert.ErrorContains(t, err, want)
+		}
+	}
+}

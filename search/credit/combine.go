@@ -23,7 +23,7 @@ type Combine struct{ Terms []Term }
 func (m Combine) ID() string {
 	var parts []string
 	for _, x := range m.Terms {
-		parts = append(parts, fmt.Sprintf("%v·%s", x.Weight, x.Method.ID()))
+		parts = append(parts, fmt.Sprintf("%v·%s", x.Weight, Estimator{Method: x.Method}.ID()))
 	}
 	return "combine(" + strings.Join(parts, " + ") + ")"
 }
@@ -42,7 +42,7 @@ func (m Combine) Validate() error {
 		if !(math.Abs(x.Weight) <= maxParameter) {
 			errs = append(errs, fmt.Errorf("terms[%d].weight: %v, must be a number of at most %g", i, x.Weight, maxParameter))
 		}
-		if err := x.Method.Validate(); err != nil {
+		if err := validateMethod(x.Method); err != nil {
 			errs = append(errs, fmt.Errorf("terms[%d]: %w", i, err))
 		}
 	}

@@ -99,15 +99,15 @@ type row struct {
 
 // Validate reports every option and parameter out of range.
 func (e Estimator) Validate() error {
-	if e.Method == nil {
-		return errors.New("the Method is missing; for groups, use credit.Chain{Base: credit.BaseRLOO}")
+	if _, err := abilitiesOf(e.Method); err != nil {
+		return err
 	}
 	return errors.Join(e.Options.Validate(), e.Method.Validate())
 }
 
 // ID returns the id of the method.
 func (e Estimator) ID() string {
-	if e.Method == nil {
+	if _, err := abilitiesOf(e.Method); err != nil {
 		return "none"
 	}
 	return e.Method.ID()

@@ -21,7 +21,14 @@ func EstimatorOf(e credit.Estimator) job.Estimator { return job.EstimatorOf(e, n
 
 // RegisterEstimator implements [focus/cmd.RegisterEstimator].
 func RegisterEstimator[C any](r *job.Registry, kind, doc string, build func(C) (job.Estimator, error)) {
-	config.Register(&r.Estimators, kind, doc, func(_ job.Deps, c C) (job.Estimator, error) { return build(c) })
+	config.Register(&r.Estimators, kind, doc, func(_ job.Deps, c C) (job.Estimator, error) {
+		e, err := build(c)
+		if err == nil && e.Method != nil {
+			// A method that cannot work would otherwise fail only when the first group has been played.
+			err = credit.Estimator{Method: e.Method, Options: credit.DefaultOptions()}.Validate()
+		}
+		return e, err
+	})
 }
 
 // RegisterMethod implements [focus/cmd.RegisterMethod].
