@@ -224,6 +224,9 @@ func (r *run) openPlayer(ctx context.Context) error {
 	if err := wiring.CheckArrays(ctx, r.model, sp); err != nil {
 		return wiring.Under("policy", err)
 	}
+	if err := wiring.CheckFoldSampling(ctx, r.model, *a); err != nil {
+		return wiring.Under("context", err)
+	}
 	return wiring.Rehearsal{
 		Player: loop, Manager: a.Context, Task: r.tasks.first,
 		OfManager: func(err error) error { return wiring.Under("context", err) },

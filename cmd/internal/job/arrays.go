@@ -33,3 +33,13 @@ func (m *OpenModel) checkArrays(ctx context.Context, c *Config) error {
 	}
 	return c.Policy.Under(err)
 }
+
+// checkFoldSampling refuses a policy that cannot return top logprobs for the folds of a source.
+func (l *Live) checkFoldSampling(ctx context.Context) error {
+	for _, s := range l.Sources {
+		if err := wiring.CheckFoldSampling(ctx, l.Model.Can, s.agent); err != nil {
+			return s.Plan.withSourceName(s.Plan.Config.underContext(err))
+		}
+	}
+	return nil
+}

@@ -168,6 +168,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	if err := l.Model.checkArrays(ctx, &p.Config); err != nil {
 		return nil, err
 	}
+	if err := l.checkFoldSampling(ctx); err != nil {
+		return nil, err
+	}
 	if err := l.python.StartWorkers(ctx, l.Schedule.mostRollouts()); err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/agent"
+	contexts "focus/context"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -65,6 +67,33 @@ func CheckArrays(ctx context.Context, can policy.Abilities, sp rollout.SamplingP
 		return can.CheckArrays(ctx, sp)
 	case len(sp.Arrays) > 0 || sp.TopLogprobs > 0:
 		return fmt.Errorf("the policy %s gives none: remove the key, or use policy: {kind: server}", can.Description.Kind)
+	}
+	return nil
+}
+
+// CheckFoldSampling refuses a policy that cannot return the agent's top logprobs for a fold with sampling parameters of
+// its own.
+func CheckFoldSampling(ctx context.Context, can policy.Abilities, a agent.Config) error {
+	for _, member := range contexts.Members(a.Context) {
+		var own *rollout.SamplingParams
+		switch options := contexts.AbilitiesOf(member.Manager).Options.(type) {
+		case contexts.SummarizeConfig:
+			own = options.Sampling
+		case contexts.PrefixSummaryConfig:
+			own = options.Sampling
+		}
+		if own == nil || a.Sampling.TopLogprobs == 0 {
+			continue
+		}
+		sp := Sampling(*own)
+		if sp.Temperature == 0 {
+			continue // a greedy fold asks for no top logprobs
+		}
+		sp.TopLogprobs = a.Sampling.TopLogprobs
+		sp.Arrays = Arrays(a.Arrays, sp)
+		if err := CheckArrays(ctx, can, sp); err != nil {
+			return fmt.Errorf("sampling: the folds have these parameters of their own, and must record sampling.top_logprobs too: %w", err)
+		}
 	}
 	return nil
 }

@@ -185,6 +185,7 @@ func TestTopLogprobsAreRefusedAtTheStart(t *testing.T) {
 		{"a raw SGLang", "SGLANG_RETURN_ORIGINAL_LOGPROB", "temperature: 0.7, top_logprobs: 3", "", asSGLang},
 		{"SGLang without top-k", "set sampling.top_k", "top_p: 0.9, top_logprobs: 3", "", asSGLang},
 		{"an SGLang without the logprobs of a mask", "SGLang 1.0", "top_k: 3, top_logprobs: 3", "", func(c *fake.Config) { c.SGLang, c.TopLogprobs = true, false }},
+		{"a fold on SGLang without top-k", "the folds have these parameters", "top_logprobs: 3", "context={kind: summarize, sampling: {temperature: 1, top_p: 0.9}}", asSGLang},
 		{"too few", "add up to", "top_logprobs: 3", "", func(c *fake.Config) { c.TopLogprobs = false }},
 		{"a raw local engine", "policy.logprobs", "temperature: 0.7, top_logprobs: 3", "policy={kind: tinylm, logprobs: raw}", asVLLM},
 		{"greedy", "greedy", "temperature: 0, top_logprobs: 3", "", asVLLM},
