@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/cmd/internal/job"
 	"focus/internal/config/defaults"
 	"focus/rollout"
 	"focus/search"
@@ -49,8 +48,15 @@ type proposedKeys struct {
 	Name string `yaml:"name"`
 	// Weight says how often these sampling parameters are drawn, compared with the
 	// others of the list. Default 1.
-	Weight       *float64 `yaml:"weight" default:"1"`
-	job.Sampling `yaml:",inline"`
+	Weight *float64 `yaml:"weight" default:"1"`
+	// Temperature from 0.01 to 2. Each entry needs it, except anchor. Default: that of the run.
+	Temperature *float64 `yaml:"temperature"`
+	// TopP is refused here, because a trainer needs a probability for every token. Default: all tokens.
+	TopP *float64 `yaml:"top_p"`
+	// TopK must be 0 here, because a trainer needs a probability for every token. Default 0: all tokens.
+	TopK int `yaml:"top_k"`
+	// MinP must be 0 here, because a trainer needs a probability for every token. Default 0: all tokens.
+	MinP float64 `yaml:"min_p"`
 }
 
 var branchPoints = map[string]rollout.BranchPoints{
@@ -92,7 +98,6 @@ func (l proposedKeys) validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	bad(l.TopLogprobs != 0, "top_logprobs: holds for the whole job, so write it under sampling")
 	bad(l.Name == "", "name: is missing")
 	bad(l.Weight != nil && !(*l.Weight > 0), "weight: must be above 0")
 	given := l.Temperature != nil || l.TopP != nil || l.TopK != 0 || l.MinP != 0

@@ -27,7 +27,7 @@ func TestSearchKeysOutOfRange(t *testing.T) {
 		{"treepo too large", "kind: treepo, size: 1000000", []string{"size is 1000000"}},
 		{"best-first too large", "kind: best-first, expansions: 1000000", []string{"expansions is 1000000"}},
 		{"value-refinement too large", "kind: value-refinement, leaves: 1000000", []string{"leaves is 1000000"}},
-		{"top logprobs in a proposal", "kind: tree-grpo, proposal: [{name: a, temperature: 1.2, top_logprobs: 4}]", []string{"write it under sampling"}},
+		{"top logprobs in a proposal", "kind: tree-grpo, proposal: [{name: a, temperature: 1.2, top_logprobs: 4}]", []string{"write it as sampling.top_logprobs"}},
 		{"two entries with the same name", "kind: tree-grpo, proposal: [{name: a, temperature: 1.2}, {name: a, temperature: 1.3}]", []string{`proposal[1].name: "a" is used twice`}},
 		{"spo-tree", "kind: spo-tree, widths: [2, 0], segment: 0", []string{"widths[1] is 0", "segment is 0"}},
 		{"vineppo", "kind: vineppo, probes: 0, steps: 0", []string{"probes is 0", "steps is 0"}},
