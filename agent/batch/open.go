@@ -46,7 +46,7 @@ type run struct {
 	tasks    *feed
 	warnings *notice.Channel
 	adviser  *adviser.Adviser
-	// flushAfter returns how long a written group may wait for the flush of the sink.
+	// flushAfter returns how long a written group may wait for the flush of the sink. It can be nil.
 	flushAfter func() time.Duration
 	// unbind ends the binding of the policy to the context of the run. It can be nil.
 	unbind func()
@@ -62,7 +62,7 @@ func (r *run) release() {
 
 // open prepares a run. Unless it fails, the caller must call release.
 func (j Job) open(ctx context.Context) (*run, error) {
-	r := &run{job: j, flushAfter: func() time.Duration { return 0 }}
+	r := &run{job: j}
 	r.parts = wiring.Parts{Agent: j.Agent, Search: j.Search, Credit: j.Credit, Rewards: j.Rewards, OnError: j.OnError, Value: j.Value}
 	if err := cmp.Or(j.validate(), r.parts.Validate()); err != nil {
 		return nil, err
@@ -264,23 +264,20 @@ func (r *run) judgeRehearsal(err error) error {
 func (r *run) config(log *replies.Log) engine.Config {
 	concurrency := cmp.Or(r.job.Concurrency, wiring.DefaultConcurrency)
 	c := engine.Config{
-		Seed:            runseed.Of(r.agent.Seed),
-		Sources:         map[string]*engine.Source{"": &r.source},
-		Strategy:        r.strategy,
-		Credit:          engine.CreditOf(r.estimator.Estimate),
-		Fold:            r.foldRules,
-		DropBy:          r.estimator.Options.DropBy,
-		CreditsMistakes: r.estimator.Abilities().ReadsMistakes,
-		Policy:          r.agent.Policy,
-		Bind:            r.model.Bind,
-		Log:             log,
-		Concurrency:     concurrency,
-		LimitsSessions:  r.job.Concurrency != 0,
-		Retries:         cmp.Or(r.job.Retries, wiring.DefaultRetries),
-		GiveUp:          engine.GiveUp{After: 2 * concurrency, IsDefault: true},
-		OutageWait:      &blame.OutageWait{Limit: wiring.DefaultOutageWait},
-		Observer:        r.adviser,
-		FlushAfter:      r.flushAfter,
+		Seed:           runseed.Of(r.agent.Seed),
+		Sources:        map[string]*engine.Source{"": &r.source},
+		Strategy:       r.strategy,
+		Estimator:      engine.EstimatorOf(r.estimator, r.foldRules),
+		Policy:         r.agent.Policy,
+		Bind:           r.model.Bind,
+		Log:            log,
+		Concurrency:    concurrency,
+		LimitsSessions: r.job.Concurrency != 0,
+		Retries:        cmp.Or(r.job.Retries, wiring.DefaultRetries),
+		GiveUp:         engine.GiveUp{After: 2 * concurrency, IsDefault: true},
+		OutageWait:     &blame.OutageWait{Limit: wiring.DefaultOutageWait},
+		Observer:       r.adviser,
+		FlushAfter:     r.flushAfter,
 	}
 	if r.parts.Value != nil {
 		c.Values = wiring.Values(r.parts.Value)

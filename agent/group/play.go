@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"focus/internal/batch/engine"
 	"focus/internal/batch/events"
@@ -52,8 +51,7 @@ func (p *Player) engineConfig(task rollout.Task, o events.Observer) engine.Confi
 		Seed: p.seed, Sources: map[string]*engine.Source{task.Source: p.source}, Strategy: p.strategy, Values: p.values,
 		Policy: p.policy, Log: replies.InMemory(),
 		Concurrency: wiring.DefaultConcurrency, Retries: wiring.DefaultRetries, OutageWait: &blame.OutageWait{Limit: -1},
-		FlushAfter: func() time.Duration { return 0 },
-		Observer:   o,
+		Observer: o,
 		// Like a worker, this engine sees only a part of the run. One task whose prompt is too long must not end it.
 		Worker: true,
 	}

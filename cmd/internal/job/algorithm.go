@@ -102,8 +102,16 @@ func (a *Algorithm) values(log *replies.Log, sources Sources) *engine.Values {
 	return &engine.Values{Ask: ask, ReadsPictures: a.Values.ReadsPictures}
 }
 
-// credit returns the advantage estimator in the form that the engine calls. An estimator in Python also gets the texts
-// of its group.
+// estimator returns the advantage estimator in the form that the engine takes.
+func (a *Algorithm) estimator(sources Sources) engine.Estimator {
+	e := a.Estimate
+	return engine.Estimator{
+		Credit: a.credit(sources), Fold: e.Fold, DropBy: cmp.Or(e.Options, &credit.Options{}).DropBy,
+		ReadsMistakes: e.readsMistakes(), ComparesHints: method.ComparesHints(e.Method), OnlyDistill: e.distill.Only,
+	}
+}
+
+// credit returns the function that computes the advantages. An estimator in Python also gets the texts of its group.
 func (a *Algorithm) credit(sources Sources) engine.Credit {
 	if !method.HasCredit(a.Estimate.Method) {
 		return engine.CreditOf(a.Estimate.Estimate)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"sync"
-	"time"
 
 	"focus/cmd/internal/job/method"
 	"focus/env/python"
@@ -21,7 +20,6 @@ import (
 	"focus/internal/resume/replies"
 	"focus/internal/sandbox"
 	"focus/rollout"
-	"focus/search/credit"
 )
 
 // Live is a job that is ready to run. It opens its parts in their order, connects them to the engine, and closes them.
@@ -214,10 +212,8 @@ func (l *Live) engine(log *replies.Log, a *adviser.Adviser) engine.Config {
 		Seed:        l.Plan.seed(),
 		Sources:     map[string]*engine.Source{},
 		Strategy:    l.Algorithm.Strategy,
-		Credit:      l.Algorithm.credit(l.Sources),
+		Estimator:   l.Algorithm.estimator(l.Sources),
 		Values:      l.Algorithm.values(log, l.Sources),
-		Fold:        l.Algorithm.Estimate.Fold,
-		DropBy:      cmp.Or(l.Algorithm.Estimate.Options, &credit.Options{}).DropBy,
 		Judge:       l.judge.client,
 		JudgeKey:    l.judge.key,
 		Policy:      l.Model.Policy,
@@ -232,14 +228,9 @@ func (l *Live) engine(log *replies.Log, a *adviser.Adviser) engine.Config {
 		GiveUp:         engine.GiveUp{After: run.GiveUpAfter, IsDefault: !l.Plan.setsGiveUp},
 		Drain:          run.Drain,
 		OutageWait:     &blame.OutageWait{Limit: run.OutageWait},
-		FlushAfter:     func() time.Duration { return 0 },
 		Starved:        l.starved,
 		Observer:       a,
-		OnlyDistill:    l.Algorithm.Estimate.distill.Only,
 		Verify:         l.verify,
-
-		ComparesHints:   method.ComparesHints(l.Algorithm.Estimate.Method),
-		CreditsMistakes: l.Algorithm.Estimate.readsMistakes(),
 	}
 	if l.Plan.Caller != nil {
 		c.IsCallerStopped = func() bool { return child.IsStopped(os.Getppid()) }

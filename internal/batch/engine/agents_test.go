@@ -58,7 +58,7 @@ func forAllAgents(e credit.Estimator) estimator {
 
 func rowsOfTree(t *testing.T, estimator credit.Estimator, tree *search.Tree) []*dataset.Sample {
 	t.Helper()
-	e := &engine{filter: newFilter("", nil)}
+	e := newCreditor(Config{})
 	described, err := e.withAdvantages(&source{Source: &Source{}}, tree, nil, forAllAgents(estimator))
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)
@@ -264,7 +264,7 @@ func TestTheMistakeOfOnePlayerDoesNotSpareTheOther(t *testing.T) {
 	lost, won := scoredGame("xox", xo(0, 0)), scoredGame("xox", xo(1, 1))
 	won.Branch = "1"
 	estimator := credit.Estimator{Method: credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
-	e := &engine{CreditsMistakes: true, filter: newFilter("", nil)}
+	e := newCreditor(Config{Estimator: EstimatorOf(estimator, nil)})
 	described, err := e.withAdvantages(&source{Source: &Source{}}, chainsOf(t, lost, won), findings{1: {Turn: 2}}, forAllAgents(estimator))
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)

@@ -7,7 +7,6 @@ import (
 	"focus/dataset"
 	"focus/internal/batch/events"
 	"focus/internal/batch/rewind"
-	"focus/internal/batch/shaping"
 	"focus/internal/fault/blame"
 	"focus/internal/resume/replies"
 	"focus/internal/resume/runseed"
@@ -56,20 +55,12 @@ type Group struct {
 type Config struct {
 	Seed Seed
 	// Sources has the player and the rewards of each source of a mixture, by the name in [rollout.Task].Source.
-	Sources  map[string]*Source
-	Strategy search.Strategy
-	// Credit is the advantage estimator. Without one, a group has only its tree, and no rows. Fold has the rules that
-	// reward single turns around folds, or is nil.
-	Credit Credit
-	Fold   *shaping.FoldRules
+	Sources   map[string]*Source
+	Strategy  search.Strategy
+	Estimator Estimator
 	// Memory returns what earlier groups have left for a task that is being played. It can be nil, and is called from
 	// any goroutine.
 	Memory func(rollout.Task) Memory
-	// DropBy names the value by which the filter for zero-variance groups compares rollouts; see
-	// [credit.Options.DropBy].
-	DropBy string
-	// OnlyDistill says that advantages come from the teachers alone.
-	OnlyDistill bool
 	// Verify returns an error if the user's code may have spoiled the group of a task.
 	// It can be nil, and is called from any goroutine.
 	Verify func(context.Context, rollout.Task) error
@@ -79,10 +70,6 @@ type Config struct {
 	// be nil. JudgeKey is its key in the job, for error messages.
 	Judge    *rewind.Judge
 	JudgeKey string
-	// CreditsMistakes says that the estimator reads the turn of each rollout's mistake, [credit.Node].Mistake.
-	CreditsMistakes bool
-	// ComparesHints says that the estimator may compare branches that were given different hints.
-	ComparesHints bool
 	// Policy is asked for the replies that Log does not have.
 	Policy policy.Policy
 	// Bind makes the policy's waits for a server, while it renders pictures, end with the engine's context; see
@@ -119,7 +106,7 @@ type Config struct {
 	Observer events.Observer
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
-	// FlushAfter returns how long a written group may wait before the sink is flushed.
+	// FlushAfter returns how long a written group may wait before the sink is flushed. If it is nil, no group waits.
 	FlushAfter func() time.Duration
 	// IsCallerStopped reports whether the user's Python process, in which code of the job runs, is suspended. Ctrl-Z
 	// does not reach focus, which has a session of its own. It can be nil.

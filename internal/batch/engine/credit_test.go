@@ -52,7 +52,7 @@ func TestFoldRulesAreCreditedTurnByTurn(t *testing.T) {
 	o := credit.DefaultOptions()
 	o.Eps = 0
 	rules := shaping.DefaultFoldRules()
-	e := Config{Credit: CreditOf(credit.Estimator{Method: credit.DefaultFoldShape(), Options: o}.Estimate), Fold: &rules}
+	e := Estimator{Credit: CreditOf(credit.Estimator{Method: credit.DefaultFoldShape(), Options: o}.Estimate), Fold: &rules}
 	got := described(t, tree, e).Nodes
 	const a = 0.7071067811865475
 	require.InDeltaSlice(t, []float64{a, -a, -a, a}, got[1].Advantages, 1e-12)
@@ -70,7 +70,7 @@ func TestNoRewardsAreNotZeroSpread(t *testing.T) {
 	o := credit.DefaultOptions()
 	o.DropZeroSpread = true
 	end := func(t *rollout.Turn) { t.Transition.Done = true }
-	e := Config{Credit: CreditOf(credit.Estimator{Method: credit.TreeRL{}, Options: o}.Estimate), Fold: nil}
+	e := Estimator{Credit: CreditOf(credit.Estimator{Method: credit.TreeRL{}, Options: o}.Estimate), Fold: nil}
 	unscored := described(t, chainsOf(t, logOf(sent(1, end)), logOf(sent(1, end))), e)
 	require.False(t, unscored.ZeroSpread)
 	require.Empty(t, unscored.Nodes[1].LeftOut)
@@ -79,12 +79,12 @@ func TestNoRewardsAreNotZeroSpread(t *testing.T) {
 }
 
 // described returns the tree as the data set gets it.
-func described(t *testing.T, tree *search.Tree, c Config) dataset.Tree {
+func described(t *testing.T, tree *search.Tree, c Estimator) dataset.Tree {
 	t.Helper()
 	ask := func(agent string, n credit.Tree) (*credit.Credit, error) {
 		return c.Credit(t.Context(), &CreditCall{Tree: tree}, agent, n)
 	}
-	out, err := (&engine{filter: newFilter("", nil), Config: c}).withAdvantages(&source{Source: &Source{}}, tree, nil, ask)
+	out, err := newCreditor(Config{Estimator: c}).withAdvantages(&source{Source: &Source{}}, tree, nil, ask)
 	require.NoError(t, err)
 	return out
 }

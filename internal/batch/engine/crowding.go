@@ -74,8 +74,8 @@ func (e *engine) noteStandstill() {
 
 // makeRoom waits until all idle sessions are closed, and lets none be kept until the expansion ends. It reports false
 // if idle sessions cannot have caused the failure of the current try.
-func (e *engine) makeRoom(ctx context.Context, at *expansionRun) bool {
-	c := &e.crowding
+func (e *expander) makeRoom(ctx context.Context, at *expansionRun) bool {
+	c := e.crowding
 	if at.hasRoom || c.kept.Load() == at.goneBefore {
 		return false
 	}

@@ -38,9 +38,11 @@ type engine struct {
 	Config
 	feed    Feed
 	sources map[string]*source
-	filter  *dropFilter
 	replies loggedPolicy
 	cancel  context.CancelFunc
+	// expander plays the expansions, and creditor computes the advantages. Both run on other goroutines.
+	expander *expander
+	creditor *creditor
 	// warnings passes each warning to the observer once.
 	warnings *notice.Channel
 	results  chan workResult
@@ -91,7 +93,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	e := &engine{
 		Config: c, feed: feed, sources: map[string]*source{}, cancel: cancel,
 		results: make(chan workResult, c.Concurrency), groups: make(chan chan builtGroup, maxBuilt), open: map[*openGroup]bool{},
-		filter: newFilter(c.DropBy, c.Sources), warnings: warnings,
+		creditor: newCreditor(c), warnings: warnings,
 	}
 	e.replies = loggedPolicy{c.Log, c.Policy, &e.gauges.asking, c.Policy.Abilities().Control().PausedTime()}
 	defer e.govern(ctx)()
@@ -104,16 +106,12 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	e.standstills = &standstills{standstill.NewWatcher(), warnings}
 	stopWatching := e.standstills.watcher.Start(c.IsCallerStopped)
 	defer stopWatching()
+	e.expander = e.newExpander()
 	for name, s := range c.Sources {
-		e.sources[name] = c.open(s, c.Before[name])
-		e.sources[name].scorer.warnings = warnings
-		e.sources[name].scorer.decode = c.Policy.Abilities().Decode
-		e.sources[name].scorer.standstills = e.standstills
-		e.sources[name].scorer.hasTools = s.HasTools
-		e.sources[name].scorer.multiTurn = s.MultiTurn
+		e.sources[name] = e.openSource(s, c.Before[name])
 	}
-	var writer errgroup.Group
-	writer.Go(func() error { return e.writeAll(sink) })
+	var writing errgroup.Group
+	writing.Go(e.writerTo(sink).writeAll)
 	err := e.run(ctx)
 	if err == nil && !e.Worker && !e.stopped() && ctx.Err() == nil {
 		for _, s := range e.sources {
@@ -125,7 +123,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	if err == nil && e.lost.Lost > 0 && !e.stopped() {
 		err = &e.lost
 	}
-	return cmp.Or(writer.Wait(), e.gaveUp, err)
+	return cmp.Or(writing.Wait(), e.gaveUp, err)
 }
 
 // nextTask is the result of one call of [Feed.Next]: a task or an error.
@@ -280,7 +278,7 @@ func (e *engine) play(ctx context.Context, at *expansionRun) {
 	e.inFlight++
 	at.openings.moved = time.Now()
 	go func() {
-		result, elapsed := e.timedAttempts(ctx, at)
+		result, elapsed := e.expander.timedAttempts(ctx, at)
 		e.results <- workResult{group: at.group, expansion: &at.x, result: *result, elapsed: elapsed, kept: at.handover.End.Load()}
 	}()
 }

@@ -37,12 +37,12 @@ type estimates struct {
 // confidence, and the rows would not show that.
 //
 //go:noinline
-func (e *engine) askValues(ctx context.Context, at *expansionRun, log *replies.Answers, cost *search.Cost) error {
+func (e *expander) askValues(ctx context.Context, at *expansionRun, log *replies.Answers, cost *search.Cost) error {
 	var states []rollout.State
 	var got estimates
 	for i, c := range at.path {
 		hasFailed := c.State.Done() && !c.State.Reason().Scored()
-		if e.Values.EveryNode && !hasFailed || c.Branchable && !at.x.Probe {
+		if e.values.EveryNode && !hasFailed || c.Branchable && !at.x.Probe {
 			states = append(states, c.State)
 			got.places = append(got.places, i)
 		}
@@ -51,10 +51,10 @@ func (e *engine) askValues(ctx context.Context, at *expansionRun, log *replies.A
 		return nil
 	}
 	defer account.Begin(ctx, account.Methods).End()
-	with := Access{Task: &at.task, Player: at.Player, Log: log, Replies: at.replies, Policy: e.Policy, Observer: at.observer, cost: cost}
+	with := Access{Task: &at.task, Player: at.Player, Log: log, Replies: at.replies, Policy: e.replies.policy, Observer: at.observer, cost: cost}
 	with.tools = firstTools(&states[0])
 	err := blame.Await(ctx, func() error {
-		return got.fill(func() ([]*float64, error) { return e.Values.Ask(ctx, with, &at.from, states) })
+		return got.fill(func() ([]*float64, error) { return e.values.Ask(ctx, with, &at.from, states) })
 	})
 	if err != nil {
 		at.discardAttempt()

@@ -29,7 +29,7 @@ func TestAnAttemptThatNeverPlaysHasNoEarlierEstimates(t *testing.T) {
 		player := foreign(func(_ context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
 			return []agent.Checkpoint{{State: x.From.WithTurn(sent(5, nil))}}, nil
 		})
-		r := e.attempts(ctx, &expansionRun{source: &source{Source: &Source{Player: player}}, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}})
+		r := e.newExpander().attempts(ctx, &expansionRun{source: &source{Source: &Source{Player: player}}, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}})
 		require.Equal(t, 3, r.Attempt)
 		require.Zero(t, r.End().State.Len())
 		require.Nil(t, r.End().Estimate)

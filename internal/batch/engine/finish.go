@@ -50,7 +50,7 @@ func (e *engine) finish(ctx context.Context, a *openGroup) {
 			return func() { e.dropBroken(ctx, a, broken) }
 		}
 		found := e.findForCredit(timed, a)
-		if e.Credit != nil && !e.willBeDropped(tree) {
+		if e.Estimator.Credit != nil && !e.willBeDropped(tree) {
 			e.askCredit(timed, a)
 			a.rows, a.teacherErr = e.teach(timed, a)
 		}
@@ -95,7 +95,7 @@ func (e *engine) askCredit(ctx context.Context, a *openGroup) {
 	ask := func(agent string, numbers credit.Tree) (credits *credit.Credit, _ error) {
 		r := retrier{limit: e.Retries, isFinal: isNoOutage}
 		broken = r.run(ctx, func(ctx context.Context) (err error) {
-			credits, err = e.Credit(ctx, &a.creditCall, agent, numbers)
+			credits, err = e.Estimator.Credit(ctx, &a.creditCall, agent, numbers)
 			return err
 		})
 		if broken == nil && agent == "" {
@@ -104,7 +104,7 @@ func (e *engine) askCredit(ctx context.Context, a *openGroup) {
 		}
 		return credits, broken
 	}
-	a.converted, a.convertErr = e.withAdvantages(a.source, t, a.findings, ask)
+	a.converted, a.convertErr = e.creditor.withAdvantages(a.source, t, a.findings, ask)
 	if _, isDefect := errors.AsType[defectError](broken); broken == nil || isDefect {
 		return
 	}
@@ -116,7 +116,7 @@ func (e *engine) askCredit(ctx context.Context, a *openGroup) {
 	a.creditCall = CreditCall{}
 	plain := credit.Estimator{Method: credit.Chain{Base: credit.BaseDrGRPO}, Options: credit.DefaultOptions()}
 	ask = func(_ string, numbers credit.Tree) (*credit.Credit, error) { return plain.Estimate(numbers) }
-	a.converted, a.convertErr = e.withAdvantages(a.source, t, a.findings, ask)
+	a.converted, a.convertErr = e.creditor.withAdvantages(a.source, t, a.findings, ask)
 	// The group must not count as having zero variance, or its task would be skipped in later epochs.
 	a.converted.ZeroSpread = false
 	for i := range a.converted.Nodes {
@@ -134,7 +134,7 @@ func (e *engine) receiveScored(ctx context.Context, a *openGroup, found []rewind
 			}
 		}
 	}
-	if e.CreditsMistakes {
+	if e.Estimator.ReadsMistakes {
 		a.observer.Observe(events.MistakesCredited(a.findings))
 	}
 	if e.recordJudge(ctx, a, found) && e.recordCredit(ctx, a) && a.teacherErr == nil {

@@ -48,7 +48,7 @@ func (g *givenStart) release() { g.start = agent.Release(g.start) }
 
 // startOf returns the state after the prefix, at which the rollouts of a group begin. It returns nil if they begin
 // without a prefix.
-func (e *engine) startOf(ctx context.Context, at *expansionRun) (*rollout.State, error) {
+func (e *expander) startOf(ctx context.Context, at *expansionRun) (*rollout.State, error) {
 	if at.task.Solved == nil || at.can.Follow == nil {
 		return nil, nil
 	}
@@ -67,7 +67,7 @@ func (e *engine) startOf(ctx context.Context, at *expansionRun) (*rollout.State,
 			return nil, err
 		case !differs && e.makeRoom(ctx, at):
 			// Idle sessions of other trees may have caused the failure. They are closed, and the replay is tried again.
-		case differs || g.failures >= e.Retries || permanent(err):
+		case differs || g.failures >= e.retries || permanent(err):
 			// The whole group starts without its prefix. Rollouts with different starts could not share a baseline.
 			g.found = true
 			g.skipped = secret.Of(ctx).Scrub(err.Error())
@@ -88,7 +88,7 @@ func inFold(err error) bool {
 }
 
 // follow replays the solved conversation of a task, and checks that it succeeds. It returns the state after the prefix.
-func (e *engine) follow(ctx context.Context, at *expansionRun) (first rollout.State, err error) {
+func (e *expander) follow(ctx context.Context, at *expansionRun) (first rollout.State, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("panic: %v", r)
@@ -97,7 +97,7 @@ func (e *engine) follow(ctx context.Context, at *expansionRun) (first rollout.St
 			agent.Release(first)
 		}
 	}()
-	log := e.Log.Answers(at.run, at.task.Key(), givenBranch)
+	log := e.replies.log.Answers(at.run, at.task.Key(), givenBranch)
 	log.Doubt = at.stoodStill
 	var steps *replies.Steps
 	// The environment's answers are logged only if rollouts replay the prefix. Logged answers come without a session,

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"focus/internal/batch/events"
 	"focus/internal/fault/throttle"
 	"focus/internal/host/concurrency"
 	"focus/internal/host/hostlimit"
@@ -49,7 +50,11 @@ type Demand struct {
 // governor sets how many rollouts may play at once, in an engine whose concurrency grows. Its own goroutines measure
 // the load of the servers and the machine, so that the engine does not wait for that.
 type governor struct {
-	engine  *engine
+	meter Meter
+	// demand is [Config].Demand. gauges and load say what the engine is doing.
+	demand  func() Demand
+	gauges  *gauges
+	load    func() events.Load
 	servers func() []policy.Server
 	rule    concurrency.Rule
 	room    room
@@ -79,7 +84,8 @@ func (e *engine) govern(ctx context.Context) (end func()) {
 		return func() {}
 	}
 	g := &governor{
-		engine: e, servers: can.ListServers, wake: make(chan struct{}, 1), nextGrowth: time.Now().Add(growEvery),
+		meter: e.Growth.Meter, demand: e.Demand, gauges: &e.gauges, load: e.load,
+		servers: can.ListServers, wake: make(chan struct{}, 1), nextGrowth: time.Now().Add(growEvery),
 		rule: concurrency.Rule{Least: e.Concurrency, Environment: e.Growth.Environment, GroupSize: e.Strategy.Rollouts},
 		room: room{weight: e.Growth.Weight, busiest: e.Concurrency},
 	}
@@ -119,7 +125,7 @@ func (g *governor) keepFree(reserve int64) {
 	if g.tries.startingCount()+g.tries.settledCount() <= g.rule.Least {
 		return
 	}
-	if free, known := g.engine.Growth.Meter.FreeMemory(); known && free < reserve {
+	if free, known := g.meter.FreeMemory(); known && free < reserve {
 		g.tries.shed(g.rule.Least)
 	}
 }
@@ -156,17 +162,16 @@ func loadsOf(servers []policy.Server) []concurrency.Server {
 
 // steer computes how many rollouts may play at once, from the load of the servers and the room on the machine.
 func (g *governor) steer(ctx context.Context) {
-	e := g.engine
-	inFlight := e.gauges.inFlight.Load()
+	inFlight := g.gauges.inFlight.Load()
 	s := concurrency.State{
 		Servers: loadsOf(g.servers()),
 		// The peak since the last computation counts. A rollout that has just ended frees its slot for a moment, which
 		// must not hide that the limit is used up.
 		InFlight: int(max(inFlight, g.busiest.Swap(0))),
-		Asking:   int(e.gauges.asking.Load()),
+		Asking:   int(g.gauges.asking.Load()),
 	}
-	if e.Demand != nil {
-		d := e.Demand()
+	if g.demand != nil {
+		d := g.demand()
 		s.Groups = d.Groups
 		s.Workers = d.Workers
 	}
@@ -196,18 +201,16 @@ func (g *governor) steer(ctx context.Context) {
 // engineKeepsUp reports whether this process has time for more rollouts, and at least half of the rollouts in flight
 // are playing. The others wait for their rewards, for the writer, or for another try.
 func (g *governor) engineKeepsUp(inFlight int) bool {
-	e := g.engine
-	load := e.load()
-	playing := max(e.gauges.playing.Load(), e.gauges.asking.Load())
+	load := g.load()
+	playing := max(g.gauges.playing.Load(), g.gauges.asking.Load())
 	return !load.Busy && !load.WriterFull && 2*int(playing) >= inFlight
 }
 
 // read finds out how many rollouts the machine has room for.
 func (g *governor) read(ctx context.Context) {
-	e := g.engine
 	began := time.Now()
-	inFlight := int(e.gauges.inFlight.Load())
-	usage, known := e.Growth.Meter.Read()
+	inFlight := int(g.gauges.inFlight.Load())
+	usage, known := g.meter.Read()
 	g.nextReading = time.Now().Add(min(max(20*time.Since(began), minReadPause), maxReadPause))
 	if !known {
 		g.room.guess()
@@ -229,10 +232,9 @@ func (g *governor) read(ctx context.Context) {
 // Python worker or a sandbox. More rollouts would then only make each call slower. Rollouts that are still
 // starting do not count, because their number does not grow.
 func (g *governor) environmentLags(usage hostlimit.Usage, queued int) bool {
-	e := g.engine
 	starting := g.tries.startingCount()
-	settled := int(e.gauges.playing.Load()) - starting
-	if 2*int(e.gauges.asking.Load()) >= settled {
+	settled := int(g.gauges.playing.Load()) - starting
+	if 2*int(g.gauges.asking.Load()) >= settled {
 		return false
 	}
 	return usage.Runnable-starting >= usage.Cores || queued-starting > usage.Cores+settled/4

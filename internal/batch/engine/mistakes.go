@@ -79,22 +79,22 @@ func (e *engine) recordJudge(ctx context.Context, a *openGroup, found []rewind.F
 	return true
 }
 
-// failed reports whether a rollout counts for the advantages, and has not solved its task. Only such a rollout is
+// isUnsolved reports whether a rollout counts for the advantages, and has not solved its task. Only such a rollout is
 // searched for a mistake, so one that has corrected its mistake is not punished.
-func (e *engine) failed(n *search.Node) bool {
+func isUnsolved(n *search.Node, solvedAbove float64) bool {
 	reward, scored := n.State.Reward()
-	return convert.Compared(n) && scored && reward <= e.Strategy.SolvedAbove()
+	return convert.Compared(n) && scored && reward <= solvedAbove
 }
 
 // findForCredit finds the mistakes of all failed rollouts of a finished tree, if the estimator reads mistakes. It
 // returns only the findings that the search did not have already.
 func (e *engine) findForCredit(ctx context.Context, a *openGroup) []rewind.Finding {
-	if !e.CreditsMistakes {
+	if !e.Estimator.ReadsMistakes {
 		return nil
 	}
 	var ends []*search.Node
 	for n := range a.search.Tree().Leaves() {
-		if _, known := a.findings[n.ID]; !known && e.failed(n) {
+		if _, known := a.findings[n.ID]; !known && isUnsolved(n, e.Strategy.SolvedAbove()) {
 			ends = append(ends, n)
 		}
 	}
@@ -104,13 +104,13 @@ func (e *engine) findForCredit(ctx context.Context, a *openGroup) []rewind.Findi
 }
 
 // markMistakes tells the estimator in which turns each failed rollout has made its mistake.
-func (e *engine) markMistakes(t *search.Tree, found findings, numbers credit.Tree) {
-	if !e.CreditsMistakes {
+func (c *creditor) markMistakes(t *search.Tree, found findings, numbers credit.Tree) {
+	if !c.ReadsMistakes {
 		return
 	}
 	for id, f := range found {
 		n := t.Node(id)
-		if f.Cause != "" || !e.failed(n) || f.Turn < sharedReplies(t, n) {
+		if f.Cause != "" || !isUnsolved(n, c.strategy.SolvedAbove()) || f.Turn < sharedReplies(t, n) {
 			continue
 		}
 		// A given reply was not sampled, so it cannot be punished.

@@ -43,7 +43,7 @@ func TestRolloutsEndInAWorkerThatKeepsDying(t *testing.T) {
 			return []agent.Checkpoint{{State: *x.From}}, nil
 		})}}
 		var all sync.WaitGroup
-		e := &engine{}
+		e := bareExpander()
 		ctx := throttle.With(t.Context(), nil)
 		for range 256 {
 			all.Go(func() {

@@ -30,15 +30,6 @@ func warningsFor(o events.Observer) *notice.Channel {
 	return warnings
 }
 
-// unheededWarning returns an error if the engine has given a warning that stops a job by default, and no observer can
-// decide otherwise. For example, a rollout whose notes break the context manager would escape its loss.
-func (e *engine) unheededWarning() error {
-	if e.Observer != nil {
-		return nil
-	}
-	return e.warnings.Err()
-}
-
 // observe returns the observer of a group that begins.
 func (e *engine) observe(ctx context.Context, from *source, t *search.Tree) events.GroupObserver {
 	return e.observer().Begin(ctx, events.Group{Tree: t, Strategy: &e.Strategy, Seed: e.Seed, Source: from.described})

@@ -23,7 +23,7 @@ func TestAnObserverChangesNoRow(t *testing.T) {
 
 func TestABrokenEstimatorStopsARunUnlessAnObserverDecides(t *testing.T) {
 	broken := func(j *job) {
-		j.config.Credit = func(context.Context, *engine.CreditCall, string, credit.Tree) (*credit.Credit, error) {
+		j.config.Estimator.Credit = func(context.Context, *engine.CreditCall, string, credit.Tree) (*credit.Credit, error) {
 			return nil, errBug
 		}
 	}

@@ -62,7 +62,7 @@ type expansionRun struct {
 	// [crowding].gone when that try began.
 	hasSession atomic.Bool
 	goneBefore int64
-	// hasRoom says that [engine.makeRoom] has already closed the idle sessions for this expansion.
+	// hasRoom says that [expander.makeRoom] has already closed the idle sessions for this expansion.
 	hasRoom bool
 	// scoredTokens is the number of tokens that the expansion has scored and reported, over all attempts.
 	scoredTokens int
@@ -79,7 +79,7 @@ type expansionRun struct {
 
 // attempts plays an expansion, and retries it after a failure. The log of replies has what the model said before the
 // failure, so the model is not asked again. The result has the cost of the last attempt.
-func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result {
+func (e *expander) attempts(ctx context.Context, at *expansionRun) *search.Result {
 	out := &search.Result{Ticket: at.x.Ticket, Attempt: 1}
 	if at.x.Stopped {
 		out.Path = at.stopped()
@@ -88,7 +88,7 @@ func (e *engine) attempts(ctx context.Context, at *expansionRun) *search.Result 
 	at.run = ctx
 	at.handover.Opened = at.opened
 	at.handover.Replayed = func(calls int) { at.observer.Observe(events.Replayed(calls)) }
-	r := retrier{limit: e.Retries, isFinal: permanent, work: at.lane.Work(ctx), successes: &e.successes}
+	r := retrier{limit: e.retries, isFinal: permanent, work: at.lane.Work(ctx), successes: e.successes}
 	r.onRetry = func(err error) {
 		if err != nil {
 			at.observer.Observe(events.TryFailed{Failure: failureOf(ctx, err, "environment")})
@@ -147,7 +147,7 @@ func withReasonForReplay(ctx context.Context, err, lost error) error {
 // endTry ends one try of an expansion, and reports whether to repeat it because of a standstill, or because a kept or
 // idle session may have caused its error. The repetition belongs to the same attempt, so it uses no retry and the rows
 // do not show it. Each cause but a standstill can occur once for an expansion.
-func (e *engine) endTry(ctx context.Context, at *expansionRun, err error) (again bool) {
+func (e *expander) endTry(ctx context.Context, at *expansionRun, err error) (again bool) {
 	// The session that was handed over is still open if the player has not taken it.
 	closeKept(at.handover.From.Swap(nil))
 	hadSession := at.hasSession.Swap(false)
@@ -219,15 +219,15 @@ func (at *expansionRun) settle(ctx context.Context, err error) *rollout.Failure 
 
 // watch runs one attempt, and gives it the source of its replies. If rollouts use Python or processes and the
 // concurrency grows, the governor can cancel the attempt when memory is short.
-func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Replies) error) error {
-	if e.governor == nil || e.Growth.Weight == Light {
+func (e *expander) watch(ctx context.Context, play func(context.Context, agent.Replies) error) error {
+	if e.sheddable == nil {
 		return play(ctx, e.replies)
 	}
-	return e.governor.tries.watch(ctx, e.replies, play)
+	return e.sheddable.watch(ctx, e.replies, play)
 }
 
 // try plays an expansion once, asks the value model about its checkpoints, and adds what it has used to cost.
-func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) error {
+func (e *expander) try(ctx context.Context, at *expansionRun, cost *search.Cost) error {
 	defer account.Begin(ctx, account.Player).End()
 	began := time.Now()
 	at.stoodStill = e.standstills.fromNow()
@@ -243,15 +243,15 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 			return err
 		}
 	}
-	x.Log = e.Log.Answers(at.run, at.task.Key(), at.x.Branch)
+	x.Log = e.replies.log.Answers(at.run, at.task.Key(), at.x.Branch)
 	x.Log.Doubt = at.stoodStill
 	// The count of scored tokens is atomic, because a context manager can score in several goroutines.
 	var scored atomic.Int64
 	x.Scored = func(tokens int) { scored.Add(int64(tokens)) }
 	steps := at.recordSteps(x)
-	e.gauges.playing.Add(1)
+	e.playing.Add(1)
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
-	e.gauges.playing.Add(-1)
+	e.playing.Add(-1)
 	at.countScores(int(scored.Load()), cost)
 	if err := at.stoodStill(); err != nil {
 		// No branch may start from these checkpoints either, because an observation in them can say "took over 5s".
@@ -259,7 +259,7 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 		return err
 	}
 	if err == nil {
-		err = cmp.Or(checkHint(x, path), e.Values.checkPictures(path))
+		err = cmp.Or(checkHint(x, path), e.values.checkPictures(path))
 	}
 	// The environment's answers are logged only if no branch will fork this session, because logged answers come
 	// without a session. Nor are they logged for a try that was cancelled for memory: its environment may have scored
@@ -269,7 +269,7 @@ func (e *engine) try(ctx context.Context, at *expansionRun, cost *search.Cost) e
 	}
 	at.path = path
 	// Branches can start from the checkpoints before a failure, so these checkpoints need values too.
-	if e.Values != nil && (err == nil || !e.Values.EveryNode) {
+	if e.values != nil && (err == nil || !e.values.EveryNode) {
 		err = cmp.Or(err, e.askValues(ctx, at, x.Log, cost))
 	}
 	for _, t := range turns {

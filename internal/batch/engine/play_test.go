@@ -23,7 +23,7 @@ func (foreign) Abilities() Abilities                 { return Abilities{} }
 
 func attempted(t *testing.T, from rollout.State, p foreign) search.Result {
 	at := expansionRun{source: &source{Source: &Source{Player: p}}, observer: events.DiscardGroup{}, from: from, x: search.Expansion{Pick: search.Pick{From: 1}, Branch: "1"}}
-	return *(&engine{}).attempts(t.Context(), &at)
+	return *bareExpander().attempts(t.Context(), &at)
 }
 
 func TestPlayerThatBreaksFailsItsRollouts(t *testing.T) {
@@ -47,3 +47,6 @@ func TestCostOfAPlayerThatNeverCallsStep(t *testing.T) {
 	r.Cost.WallTime = 0
 	require.Equal(t, search.Cost{Turns: 2, PromptTokens: 12, GeneratedTokens: 2}, r.Cost)
 }
+
+// bareExpander returns the expander of an engine without a policy, a log or retries.
+func bareExpander() *expander { return new(engine).newExpander() }

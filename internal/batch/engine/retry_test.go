@@ -49,7 +49,7 @@ func TestAllWorkIsRetriedByOneRule(t *testing.T) {
 
 func TestAnErrorOfAnEstimatorOfNumbersEndsTheRun(t *testing.T) {
 	j := play(t, tree{won}, func(j *job) {
-		j.config.Credit = engine.CreditOf(func(credit.Tree) (*credit.Credit, error) { return nil, errBug })
+		j.config.Estimator.Credit = engine.CreditOf(func(credit.Tree) (*credit.Credit, error) { return nil, errBug })
 	})
 	assert.ErrorIs(t, j.err, errBug)
 	assert.Empty(t, j.drawRows())

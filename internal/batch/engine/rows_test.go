@@ -43,7 +43,7 @@ func wholeRun(j *job) {
 
 func dropBy(name string) setting { return func(j *job) { j.credit.Options.DropBy = name } }
 
-func onlyDistill(j *job)    { j.config.OnlyDistill = true }
+func onlyDistill(j *job)    { j.config.Estimator.OnlyDistill = true }
 func neverWait(j *job)      { j.config.OutageWait.Limit = -1 }
 func dropZeroSpread(j *job) { j.credit.Options.DropZeroSpread = true }
 func maskOverlong(j *job)   { j.credit.Options.Overlong = credit.OverlongMask }
@@ -169,7 +169,7 @@ func TestWhichGroupsAreDroppedForEqualRewards(t *testing.T) {
 // punishMistakes takes 2 from the advantage of the turn of a mistake.
 func punishMistakes(j *job) {
 	j.credit.Method = credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 2}
-	j.config.CreditsMistakes = true
+	j.config.Estimator.ReadsMistakes = true
 }
 
 // names ends a rollout, and names the turn of its mistake.
@@ -263,7 +263,7 @@ func ownCredit(advantages [][]*float64, errs ...error) setting {
 	}}
 	return func(j *job) {
 		calls := 0
-		j.config.Credit = func(_ context.Context, _ *engine.CreditCall, _ string, n credit.Tree) (*credit.Credit, error) {
+		j.config.Estimator.Credit = func(_ context.Context, _ *engine.CreditCall, _ string, n credit.Tree) (*credit.Credit, error) {
 			calls++
 			if calls <= len(errs) {
 				return nil, errs[calls-1]

@@ -220,17 +220,16 @@ func play(t *testing.T, edges tree, with ...setting) *job {
 		Strategy: search.Strategy{Name: "script", Passes: []search.Pass{{Allocator: &j.script}}},
 		Policy:   scripted.New(scripted.Say("unused")), Observer: &j.adviser,
 		Concurrency: 1, Retries: 1, OutageWait: &blame.OutageWait{Limit: time.Minute},
-		FlushAfter: func() time.Duration { return 0 },
-		Worker:     true, // or a failure in the only group would stop the job
+		Worker: true, // or a failure in the only group would stop the job
 	}
 	synctest.Test(t, func(t *testing.T) {
 		for _, set := range with {
 			set(j)
 		}
-		if j.config.Credit == nil {
-			j.config.Credit = engine.CreditOf(j.credit.Estimate)
+		if j.config.Estimator.Credit == nil {
+			j.config.Estimator.Credit = engine.CreditOf(j.credit.Estimate)
 		}
-		j.config.DropBy = j.credit.Options.DropBy
+		j.config.Estimator.DropBy = j.credit.Options.DropBy
 		log, err := replies.Open(t.TempDir(), replies.Header{})
 		require.NoError(t, err)
 		j.config.Log = log

@@ -50,7 +50,7 @@ func (t *times) record(ticket int, w pathTime) {
 
 // timedAttempts plays an expansion with its retries. It also returns the time from the root to the end of
 // the expansion.
-func (e *engine) timedAttempts(ctx context.Context, at *expansionRun) (*search.Result, pathTime) {
+func (e *expander) timedAttempts(ctx context.Context, at *expansionRun) (*search.Result, pathTime) {
 	w := at.elapsed
 	w.seconds.Queue += time.Since(w.until).Seconds()
 	var clock account.Clock

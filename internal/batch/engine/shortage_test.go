@@ -38,7 +38,7 @@ func TestAShortageUsesNoRetry(t *testing.T) {
 					return []agent.Checkpoint{{State: *x.From}}, nil
 				})}}
 				at := expansionRun{source: from, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
-				failure := (&engine{}).attempts(throttle.With(t.Context(), nil), &at).Failure
+				failure := bareExpander().attempts(throttle.With(t.Context(), nil), &at).Failure
 				if !c.stopsJob {
 					assert.Nil(t, failure)
 					return
@@ -56,8 +56,8 @@ func playWatched(t *testing.T, see func(agent.Expansion)) {
 	log, err := replies.Open(t.TempDir(), replies.Header{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, log.Close()) }()
-	e := &engine{Log: log, Growth: &Growth{Weight: OwnProcesses}, governor: &governor{}}
-	e.governor.tries.onSettled = func() {}
+	e := (&engine{replies: loggedPolicy{log: log}, Growth: &Growth{Weight: OwnProcesses}, governor: &governor{}}).newExpander()
+	e.sheddable.onSettled = func() {}
 	from := &source{Source: &Source{Player: foreign(func(_ context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
 		see(x)
 		return []agent.Checkpoint{{State: *x.From}}, nil

@@ -112,19 +112,19 @@ type source struct {
 // workingRewards has the names of the rewards that have given a value without an error. Only the goroutine of the engine may use it.
 type workingRewards map[string]bool
 
-// open builds the running state of a source.
-func (c Config) open(s *Source, before Earlier) *source {
+// openSource builds the running state of a source.
+func (e *engine) openSource(s *Source, before Earlier) *source {
 	names := workingRewards{}
 	for _, name := range before.Rewards {
 		names[name] = true
 	}
-	out := &source{
-		Source: s, workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
-		scorer:  rewardScorer{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: needsEarlyRewards(c.Strategy), single: s.Single, retries: c.Retries},
-		breaker: NewBreaker[*openGroup](c.GiveUp, before),
+	out := &source{Source: s, workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed}, breaker: NewBreaker[*openGroup](e.GiveUp, before)}
+	can := e.Policy.Abilities()
+	out.scorer = rewardScorer{
+		rewards: s.Rewards, single: s.Single, hasTools: s.HasTools, multiTurn: s.MultiTurn, zeroesEnv: s.EnvOnError == scoring.OnErrorZero,
+		text: can.Text, decode: can.Decode, sequences: &sequencer{policy: e.Policy, can: can, tools: out.tools, manager: s.Manager},
+		seed: e.Seed, early: needsEarlyRewards(e.Strategy), retries: e.Retries, warnings: e.warnings, standstills: e.standstills,
 	}
-	out.scorer.zeroesEnv = s.EnvOnError == scoring.OnErrorZero
-	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
 	return out
 }
 

@@ -181,9 +181,9 @@ func (s stairs) run(t *testing.T) *climbed {
 		began := time.Now()
 		require.NoError(t, engine.Run(ctx, engine.Config{
 			Sources:  map[string]*engine.Source{"": {Player: climber{a, service.Abilities(), s.alwaysReplays}}},
-			Strategy: s.strategy, Policy: model, Log: log, Credit: engine.CreditOf(plain.Estimate), Observer: &adviser.Adviser{Count: tally.TotalsFrom(tally.Tally{})},
+			Strategy: s.strategy, Policy: model, Log: log, Estimator: engine.EstimatorOf(plain, nil), Observer: &adviser.Adviser{Count: tally.TotalsFrom(tally.Tally{})},
 			Concurrency: cmp.Or(s.concurrency, 16), LimitsSessions: s.concurrency > 0, Retries: 1, Worker: true,
-			OutageWait: &blame.OutageWait{Limit: time.Minute}, FlushAfter: func() time.Duration { return 0 },
+			OutageWait: &blame.OutageWait{Limit: time.Minute},
 		}, c, c))
 		c.took = time.Since(began)
 		assert.Zero(t, c.open, "sessions are open after the run")

@@ -42,7 +42,7 @@ func TestATryIsRepeatedAfterAStandstill(t *testing.T) {
 				return []agent.Checkpoint{{State: *x.From}, {State: *x.From}}, nil
 			})}}
 			e := &engine{standstills: unwatched()}
-			got := e.attempts(t.Context(), &expansionRun{source: from, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}})
+			got := e.newExpander().attempts(t.Context(), &expansionRun{source: from, observer: events.DiscardGroup{}, x: search.Expansion{Pick: search.Pick{From: 1}}})
 			require.Equal(t, c.plays, plays, name)
 			require.Equal(t, 1, got.Attempt, name)
 			if !c.fails {

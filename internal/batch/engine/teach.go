@@ -61,23 +61,23 @@ func (s *source) distills() bool { return s.Teacher != nil && s.Teacher.Weight !
 // addStandInRewards gives a stand-in reward to the rollouts without one, so that they get weights and can
 // learn from their teacher. If rewards count too, that is done only for a tree without any reward,
 // because a stand-in must not move a baseline.
-func (e *engine) addStandInRewards(s *source, t *search.Tree, numbers credit.Tree) (changed bool) {
+func (c *creditor) addStandInRewards(s *source, t *search.Tree, numbers credit.Tree) (changed bool) {
 	if !s.distills() {
 		return false
 	}
 	// With the rewards 1, 1 and none, an invented 0 would give the first two an advantage that they have not earned.
 	hasReward := func(n credit.Node) bool { return n.Reward != nil }
-	if !e.OnlyDistill && slices.ContainsFunc(numbers.Nodes, hasReward) {
+	if !c.OnlyDistill && slices.ContainsFunc(numbers.Nodes, hasReward) {
 		return false
 	}
 	for n := range t.Nodes() {
-		c := &numbers.Nodes[n.ID]
-		if !convert.Compared(n) || c.Reward != nil {
+		leaf := &numbers.Nodes[n.ID]
+		if !convert.Compared(n) || leaf.Reward != nil {
 			continue
 		}
 		// The stand-in takes back the rewards of the steps. An episode that broke after a step reward of 4 has no reward
 		// either, so it must not beat the others.
-		c.Reward = new(s.Shares().End(n.State))
+		leaf.Reward = new(s.Shares().End(n.State))
 		changed = true
 	}
 	return changed

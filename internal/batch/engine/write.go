@@ -2,12 +2,14 @@ package engine
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
 	"focus/dataset"
 	"focus/internal/batch/events"
 	"focus/internal/batch/facts"
+	"focus/internal/fault/notice"
 	"focus/rollout"
 	"focus/search"
 )
@@ -31,7 +33,7 @@ func (e *engine) write(a *openGroup) {
 	e.groups <- one
 	go func() {
 		var err error
-		if e.Credit != nil {
+		if e.Estimator.Credit != nil {
 			g.Rows, err = a.buildRows()
 		}
 		g.Rows.Seconds = seconds
@@ -87,45 +89,71 @@ func (a *openGroup) buildRows() (dataset.Rows, error) {
 	return rows, err
 }
 
+// writer owns the sink, on a goroutine of its own.
+type writer struct {
+	sink   Sink
+	groups <-chan chan builtGroup
+	// done is [Feed.Done], and flushAfter is [Config].FlushAfter.
+	done       func(rollout.TaskID, error)
+	flushAfter func() time.Duration
+	observer   events.Observer
+	// unheeded has the warnings of the engine if no observer decides about them, and is nil otherwise. One that stops a
+	// job by default then ends the run. For example, a rollout whose notes break the context manager would escape its loss.
+	unheeded *notice.Channel
+	// cancel ends the run.
+	cancel context.CancelFunc
+}
+
+func (e *engine) writerTo(sink Sink) writer {
+	w := writer{sink: sink, groups: e.groups, done: e.feed.Done, flushAfter: e.FlushAfter, observer: e.observer(), cancel: e.cancel}
+	if w.flushAfter == nil {
+		w.flushAfter = func() time.Duration { return 0 }
+	}
+	if e.Observer == nil {
+		w.unheeded = e.warnings
+	}
+	return w
+}
+
 // writeAll gives groups to the sink until their channel is closed. An error cancels the run, and the
 // groups after it are dropped.
-func (e *engine) writeAll(sink Sink) (err error) {
+func (w writer) writeAll() (err error) {
 	// The feed hears of a group only when it is durable, so written groups wait here for the next flush.
 	var unflushed []rollout.TaskID
 	var due <-chan time.Time
 	for more := true; more; {
 		var one chan builtGroup
 		select {
-		case one, more = <-e.groups:
+		case one, more = <-w.groups:
 		case <-due:
 		}
 		switch {
 		case one != nil:
 			b := <-one
-			err = cmp.Or(err, e.unheededWarning())
+			err = cmp.Or(err, w.unheeded.Err())
 			if err == nil {
-				err = b.writeTo(sink)
+				err = b.writeTo(w.sink)
 			}
 			if err != nil {
-				e.observer().Observe(events.Unwritten{})
-				e.feed.Done(b.Task.Key(), err)
+				w.observer.Observe(events.Unwritten{})
+				w.done(b.Task.Key(), err)
 				break
 			}
 			unflushed = append(unflushed, b.Task.Key())
 			if due == nil {
-				due = time.After(e.FlushAfter())
+				due = time.After(w.flushAfter())
 			}
 		case len(unflushed) > 0:
-			flushErr := sink.Flush()
+			flushErr := w.sink.Flush()
 			for _, key := range unflushed {
-				e.feed.Done(key, flushErr)
+				w.done(key, flushErr)
 			}
 			unflushed = nil
 			due = nil
 			err = cmp.Or(err, flushErr)
 		}
 		if err != nil {
-			e.cancel()
+			w.cancel()
 		}
 	}
 	return err

@@ -25,7 +25,7 @@ type Trial struct {
 	First  rollout.Task
 	// HasValues says that the job has a value model, and ForksOnlyAtRoot is the result of that function.
 	HasValues, ForksOnlyAtRoot bool
-	// ComparesHints is that of [engine.Config].
+	// ComparesHints is that of [engine.Estimator].
 	ComparesHints bool
 }
 
