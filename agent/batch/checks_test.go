@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,6 +27,7 @@ import (
 	"focus/policy/tokenizer"
 	"focus/rollout"
 	"focus/search"
+	"focus/search/credit"
 )
 
 func ask(id rollout.TaskID) rollout.Task {
@@ -138,6 +140,36 @@ func TestARewindNeedsAPartThatNamesMistakes(t *testing.T) {
 	j.Agent.Env = must(countdown.New(countdown.Config{}))
 	j.Search = search.DefaultRewind()
 	require.ErrorContains(t, j.Play(t.Context(), discard), "nothing in this job can name one")
+}
+
+func TestBuiltInRewardsNameNoMistake(t *testing.T) {
+	task := ask("a")
+	task.Truth = []byte(`"5"`)
+	j := replyJob(task)
+	j.Rewards = append(constant(0, nil), reward.Env(),
+		must(reward.Exact(reward.ExactConfig{})), must(reward.Number(reward.NumberConfig{})),
+		must(reward.Choice(reward.ChoiceConfig{})), must(reward.Regex(reward.RegexConfig{Pattern: "5"})))
+	rewinding, punishing := j, j
+	rewinding.Search = search.DefaultRewind()
+	punishing.Credit.Method = credit.Mistake{Base: credit.BaseRLOO, Penalty: 1}
+	require.ErrorContains(t, rewinding.Play(t.Context(), discard), "nothing in this job can name one")
+	require.ErrorContains(t, punishing.Play(t.Context(), discard), "nothing in this job can name one")
+
+	exact := must(reward.Exact(reward.ExactConfig{}))
+	naming := exact
+	naming.NoMistakeTurn = false
+	naming.Score = func(ctx context.Context, samples []reward.Sample) []reward.Score {
+		scores := exact.Score(ctx, samples)
+		for i := range scores {
+			scores[i].Extra = []byte(`{"mistake_turn": 0}`)
+		}
+		return scores
+	}
+	punishing.Rewards = []reward.Reward{naming}
+	require.NoError(t, punishing.Play(t.Context(), batch.SinkFunc(func(g batch.Group) error {
+		assert.Negative(t, slices.Min(g.Rows.Samples[0].Advantages), "equal rewards alone give no advantage")
+		return nil
+	})))
 }
 
 func TestARewardThatSkipsOneDrawOfATaskStopsTheJob(t *testing.T) {

@@ -169,7 +169,8 @@ func (r *run) openEnv(ctx context.Context) error {
 	case can.Unscored && len(r.parts.Rewards) == 0:
 		return errors.New("Job.Rewards: is missing, and the environment gives no rewards; reward.Func makes one of a function")
 	case !mayNameTurns && (r.strategy.Rewinds() || r.estimator.Abilities().ReadsMistakes):
-		return errors.New("the search or the estimator needs the turn of a mistake, and nothing in this job can name one. Let a reward put mistake_turn into Score.Extra")
+		return errors.New("the search or the estimator needs the turn of a mistake, and nothing in this job can name one. "+
+			"Let a reward put mistake_turn into Score.Extra, and leave its NoMistakeTurn false")
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ func Func(name string, score func(ctx context.Context, s Sample) (float64, error
 		return scores
 	}}
 	r.TakesEpisode = true
+	r.NoMistakeTurn = true
 	return r
 }
 

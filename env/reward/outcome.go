@@ -16,5 +16,6 @@ func Env() Reward {
 		return out
 	}}
 	r.ReadsEnv = true
+	r.NoMistakeTurn = true
 	return r
 }

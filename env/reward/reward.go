@@ -35,8 +35,9 @@ type Reward struct {
 	// ReadsReply says that the reward looks for the answer of an agent program in the main conversation, and not in its
 	// output or by the names of its agents.
 	ReadsReply bool
-	// NoMistakeTurn says that no score names the turn of a mistake; see [Score].Extra. The search rewind is
-	// then refused before the start, unless another part of the job can name one.
+	// NoMistakeTurn says that no score names the turn of a mistake; see [Score].Extra. The search rewind and the
+	// estimator mistake are then refused before the start, unless another part of the job can name one. [Func], [Env] and
+	// the rewards that compare answers set it. Clear it if you wrap their Score to name a turn.
 	NoMistakeTurn bool
 	// Compares says that a score may depend on the other samples of its call. A search in Python that reads rewards
 	// is then refused, and the job warns if a call has only one sample.

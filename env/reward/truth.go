@@ -40,7 +40,7 @@ func textOf(raw json.RawMessage) string {
 
 // each makes a reward of a function that scores one sample.
 func each(name string, score func(Sample) Score) Reward {
-	return Reward{Name: name, Input: Sample.Answer, Score: func(_ context.Context, samples []Sample) []Score {
+	return Reward{Name: name, Input: Sample.Answer, NoMistakeTurn: true, Score: func(_ context.Context, samples []Sample) []Score {
 		out := make([]Score, len(samples))
 		for i, s := range samples {
 			out[i] = score(s)

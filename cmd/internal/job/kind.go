@@ -22,7 +22,7 @@ type Kind struct {
 	// Needs is what an environment or a reward needs of its job. With this field, `focus tasks` has to start no Python
 	// and no sandbox. The field is nil for a user's kind, which the job builds in order to read its abilities.
 	Needs *Needs
-	// NoMistakeTurn says that an environment or a reward never names the turn of a mistake. Abilities have a field with
+	// NoMistakeTurn says that an environment never names the turn of a mistake. Its abilities have a field with
 	// the same meaning, which a wrapper inherits. Kinds that users may wrap in order to name the turn set this field
 	// instead, so that their wrappers still work with the search rewind.
 	NoMistakeTurn bool

@@ -99,10 +99,5 @@ func (s *Source) mayNameTurns() bool {
 	if !envIsSilent || !c.usesLoop() {
 		return true
 	}
-	for i, section := range c.Reward {
-		if !s.Rewards[i].NoMistakeTurn && !KindOf(&r.Rewards, section).NoMistakeTurn {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Rewards, func(one Reward) bool { return !one.NoMistakeTurn })
 }

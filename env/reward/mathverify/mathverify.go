@@ -22,7 +22,7 @@ func New(ctx context.Context, host *python.Host) (reward.Reward, error) {
 	if err != nil {
 		return reward.Reward{}, err
 	}
-	return reward.Reward{Name: "math", Score: scorer{loaded}.score, Check: check, Input: reward.Sample.Answer}, nil
+	return reward.Reward{Name: "math", Score: scorer{loaded}.score, Check: check, Input: reward.Sample.Answer, NoMistakeTurn: true}, nil
 }
 
 func check(tasks []rollout.Task) error {

@@ -31,6 +31,7 @@ func open(t *testing.T, limit time.Duration) reward.Reward {
 	t.Cleanup(func() { assert.NoError(t, host.Close()) })
 	r, err := New(t.Context(), host)
 	require.NoError(t, err)
+	require.True(t, r.NoMistakeTurn)
 	return r
 }
 

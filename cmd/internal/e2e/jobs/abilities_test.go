@@ -121,7 +121,7 @@ func TestOwnKindsSayWhetherTheyNameMistakes(t *testing.T) {
 		})
 		cmd.RegisterReward(r, kind, "", func(none) (reward.Reward, error) {
 			own := reward.Env()
-			own.NoMistakeTurn = own.NoMistakeTurn || silent
+			own.NoMistakeTurn = silent
 			return own, nil
 		})
 	}

@@ -161,6 +161,11 @@ func TestGoJobHasTheRowsOfTheJobFile(t *testing.T) {
 			j.Rewards = []reward.Reward{reward.Env(), fewReplies}
 			j.Agent.Sampling.Temperature = 0.5
 		}, []string{"reward=[env, few]", "sampling.temperature=0.5"}, learns},
+		{"a rewind", func(j *cmd.Job) { j.Search = search.DefaultRewind() }, []string{"search=rewind"}, learns},
+		{"punished mistakes", func(j *cmd.Job) {
+			j.Credit.Method = credit.Mistake{Base: credit.BaseRLOO, Penalty: 0.5}
+			j.Rewards = []reward.Reward{reward.Env()}
+		}, []string{"credit={kind: mistake, base: rloo, penalty: 0.5}", "reward=env"}, learns},
 		{"a search from Keys", func(j *cmd.Job) { j.Keys += "search: tree-grpo" }, []string{"search=tree-grpo"}, learns},
 		{"a parser that finds no call", func(j *cmd.Job) {
 			jamba, _ := parser.Named("jamba")

@@ -58,7 +58,8 @@ func TestWhichRewardsLookForAnAnswer(t *testing.T) {
 	}
 }
 
-// A job with `search: rewind` is refused at its start if all its kinds are among these. The servers of mcp, openenv
+// A job with `search: rewind` is refused at its start if its environment is among these, and no reward can name a turn.
+// The servers of mcp, openenv
 // and nemogym can name a turn, so they must not be.
 func TestWhichKindsNeverNameTheTurnOfAMistake(t *testing.T) {
 	silent := func(kinds config.Kinds, names []string) []string {
@@ -68,5 +69,4 @@ func TestWhichKindsNeverNameTheTurnOfAMistake(t *testing.T) {
 	}
 	r := Builtin()
 	assert.ElementsMatch(t, []string{"countdown", "notes", "reply"}, silent(&r.Envs, r.Envs.Kinds()))
-	assert.ElementsMatch(t, []string{"env", "exact", "number", "choice", "regex", "math"}, silent(&r.Rewards, r.Rewards.Kinds()))
 }

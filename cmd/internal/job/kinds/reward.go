@@ -171,7 +171,7 @@ func registerRewards(r *job.Registry) {
 
 	registerReward(r, job.Kind{
 		Name: "env", Doc: "the rewards that the environment gives, to combine them with others",
-		Needs: nothing, NoMistakeTurn: true, IsOutcome: true,
+		Needs: nothing, IsOutcome: true,
 	}, func(job.Deps, none) (reward.Reward, error) { return withoutText(reward.Env(), nil) })
 }
 
@@ -180,27 +180,27 @@ func registerAnswerRewards(r *job.Registry) {
 	nothing := &job.Needs{}
 	registerReward(r, job.Kind{
 		Name: "exact", Doc: "1 if the reply is the correct answer",
-		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere,
+		Needs: nothing, Answer: job.AnswerAnywhere,
 	}, builtWithoutText(reward.Exact))
 
 	registerReward(r, job.Kind{
 		Name: "number", Doc: "1 if the reply gives the correct number",
-		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere,
+		Needs: nothing, Answer: job.AnswerAnywhere,
 	}, builtWithoutText(reward.Number))
 
 	registerReward(r, job.Kind{
 		Name: "choice", Doc: "1 if the reply chooses the correct option, such as B",
-		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere,
+		Needs: nothing, Answer: job.AnswerAnywhere,
 	}, builtWithoutText(reward.Choice))
 
 	registerReward(r, job.Kind{
 		Name: "regex", Doc: "1 if a pattern matches the reply",
-		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerByPattern,
+		Needs: nothing, Answer: job.AnswerByPattern,
 	}, builtWithoutText(reward.Regex))
 
 	registerReward(r, job.Kind{
 		Name: "math", Doc: "1 if the reply is mathematically equal to the correct answer; needs the Python package math-verify",
-		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere, Faster: fasterPython("reward"),
+		Needs: nothing, Answer: job.AnswerAnywhere, Faster: fasterPython("reward"),
 	}, func(d job.Deps, _ none) (reward.Reward, error) {
 		return withoutText(mathverify.New(d.Context, d.Python))
 	})
