@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"focus/env"
-	"focus/internal/batch/adviser"
-	"focus/internal/batch/tally"
 	"focus/internal/batch/wiring"
 	"focus/internal/fault/notice"
 	"focus/parser"
@@ -73,11 +71,4 @@ func (f *feed) warnOfUnreadTools(ctx context.Context, t rollout.Task) error {
 	f.run.warnings.Warn(notice.ToolsUnread, fmt.Sprintf("task %s: the model does not get its Tools, such as %s. "+
 		"Use an environment that has these tools, or the ability RowTools; see `focus help tools-unread`", t.ID, t.Tools[missing].Name))
 	return nil
-}
-
-// warnOfCounts gives the warnings that follow from the counts of a run that has ended.
-func (r *run) warnOfCounts(count *tally.Tally) {
-	r.warnings.Warn(notice.CallsUnread, adviser.UnreadWarning(&count.Parsing, r.source.Player.Abilities().Parser))
-	r.warnings.WarnAbout(notice.MistakeUnknown, "no rewind", adviser.NoRewindWarning(count.Rewind, 0))
-	r.warnings.WarnAbout(notice.MistakeUnknown, "no punishment", adviser.UnpunishedWarning(count.Mistakes, 0))
 }

@@ -27,7 +27,5 @@
 //
 // A job stops if its parser or chat template misreads replies, if the model does not get the tools of a task, or if a
 // reward skips one draw of a task and scores another. Only [focus/cmd.Job] and job files check the columns of task files,
-// and give the warnings no-advantage, gradient-biased, no-reward and limit-reached, and those about truncated replies,
-// failed folds and the shapes of trees. They also refuse a rewind search whose built-in rewards name no mistake; here that
-// gives the warning mistake-unknown at the end.
+// and warn of truncated replies, failed folds and the shapes of trees.
 package batch

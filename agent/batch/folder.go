@@ -161,7 +161,7 @@ func (f *folder) openRows(pictures *picture.Store) error {
 	tasks := r.tasks.hash
 	file := rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: rollout.RunID(rollout.DeriveID("run", string(config), tasks)),
-		Name: filepath.Base(f.dir), Seed: r.agent.Seed, Config: config, Policy: model, Parser: r.source.Player.Abilities().Parser,
+		Name: filepath.Base(f.dir), Seed: r.agent.Seed, Config: config, Policy: model, Parser: r.parser,
 		Tasks: f.planned(), Version: release.Version(), Rules: rundir.Rules,
 		RootWeights: map[string]rundir.RootWeight{"": rundir.RootWeight(r.source.RootWeight)},
 	}
@@ -219,5 +219,5 @@ func (f *folder) writeWarnings(ctx context.Context) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return rundir.WriteWarnings(f.claim, f.dir, notice.Scrubbed(all, secret.Of(ctx).Scrub))
+	return rundir.WriteWarnings(f.claim, f.dir, notice.Scrubbed(all, func(text string) string { return forUser(ctx, text) }))
 }

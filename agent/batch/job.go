@@ -12,7 +12,6 @@ import (
 	"focus/env/reward"
 	"focus/internal/batch/engine"
 	"focus/internal/batch/rundir"
-	"focus/internal/batch/wiring"
 	"focus/internal/fault/secret"
 	"focus/internal/resume/replies"
 	"focus/rollout"
@@ -122,7 +121,7 @@ type (
 // A folder that has a run is refused with [dataset.ErrHoldsRun], unless that run is unfinished and Resume is set.
 func (j Job) Run(ctx context.Context, dir string) (report dataset.Report, err error) {
 	ctx = secret.With(ctx, secret.OfEnviron()...)
-	defer func() { err = wiring.Scrubbed(err, secret.Of(ctx)) }()
+	defer func() { err = errForUser(ctx, err) }()
 	if err := j.checkFolder(dir); err != nil {
 		return report, err
 	}
@@ -141,7 +140,7 @@ const keptReplyBytes = 64 << 20
 // of replies is temporary, and so are the files of the images that rows name.
 func (j Job) Play(ctx context.Context, sink Sink) (err error) {
 	ctx = secret.With(ctx, secret.OfEnviron()...)
-	defer func() { err = wiring.Scrubbed(err, secret.Of(ctx)) }()
+	defer func() { err = errForUser(ctx, err) }()
 	switch {
 	case sink == nil:
 		return errors.New("Job.Play needs a sink; batch.SinkFunc makes one of a function")

@@ -265,7 +265,7 @@ func TestAWrongRewardStopsTheJob(t *testing.T) {
 	j.Rewards = constant(0, errors.New("cannot parse"))
 	_, err = j.Run(t.Context(), newDir(t))
 	require.ErrorAs(t, err, new(*batch.BrokenError))
-	require.ErrorContains(t, err, "Job.OnError")
+	require.ErrorContains(t, err, `Job.OnError = "zero" gives it 0`)
 }
 
 func TestAMistakeIsRefusedBeforeAnythingIsWritten(t *testing.T) {
@@ -276,19 +276,23 @@ func TestAMistakeIsRefusedBeforeAnythingIsWritten(t *testing.T) {
 	byValue := search.DefaultBeam()
 	byValue.Rank = search.ByEstimate
 	for says, change := range map[string]func(*batch.Job){
-		"Agent.Policy: is missing": func(j *batch.Job) { *j = batch.Job{} },
-		"Count: is missing":        func(j *batch.Job) { j.Count = 0 },
-		"only one of":              func(j *batch.Job) { j.Tasks = queueOf(*j, 0).tasks },
-		"agent.max_tokens: -1":     func(j *batch.Job) { j.Agent.MaxTokens = -1 },
-		"sampling.temperature":     func(j *batch.Job) { j.Agent.Sampling.Temperature = math.NaN() },
-		"search: size is 0":        func(j *batch.Job) { j.Search = search.Group{} },
-		"credit: the Method":       func(j *batch.Job) { j.Credit.Method = struct{ credit.Method }{} },
-		"wraps nil":                func(j *batch.Job) { j.Agent.Context = struct{ contexts.Manager }{} },
-		"on_error":                 func(j *batch.Job) { j.OnError = "ignore" },
-		"IgnoreWarnings":           func(j *batch.Job) { j.IgnoreWarnings = []string{"everything"} },
-		"needs a value model":      func(j *batch.Job) { j.Search = byValue },
-		"Ask, so use cmd.Job":      func(j *batch.Job) { j.Search = search.Func{Run: asks} },
-		"a memory of earlier":      func(j *batch.Job) { j.Search = search.Func{Run: asks, UsesState: true} },
+		"Agent.Policy: is missing":           func(j *batch.Job) { *j = batch.Job{} },
+		"Count: is missing":                  func(j *batch.Job) { j.Count = 0 },
+		"only one of":                        func(j *batch.Job) { j.Tasks = queueOf(*j, 0).tasks },
+		"Agent.MaxTokens: -1":                func(j *batch.Job) { j.Agent.MaxTokens = -1 },
+		"Agent.Sampling.Temperature":         func(j *batch.Job) { j.Agent.Sampling.Temperature = math.NaN() },
+		"Job.Search: Size is 0":              func(j *batch.Job) { j.Search = search.Group{} },
+		"Job.OnError: ":                      func(j *batch.Job) { j.OnError = "ignore" },
+		"Job.IgnoreWarnings: everything":     func(j *batch.Job) { j.IgnoreWarnings = []string{"everything"} },
+		"needs a value model: set Job.Value": func(j *batch.Job) { j.Search = byValue },
+		"Job.Credit: Weighting: ": func(j *batch.Job) {
+			j.Credit = credit.Estimator{Method: credit.Pairs{}, Options: credit.DefaultOptions()}
+			j.Credit.Options.Weighting = "median"
+		},
+		"Ask, so use cmd.Job":    func(j *batch.Job) { j.Search = search.Func{Run: asks} },
+		"a memory of earlier":    func(j *batch.Job) { j.Search = search.Func{Run: asks, UsesState: true} },
+		"Job.Credit: the Method": func(j *batch.Job) { j.Credit.Method = struct{ credit.Method }{} },
+		"wraps nil":              func(j *batch.Job) { j.Agent.Context = struct{ contexts.Manager }{} },
 		"Agent.Env: is missing": func(j *batch.Job) {
 			j.Agent.Env = nil
 			j.Rewards = []reward.Reward{reward.Env()}

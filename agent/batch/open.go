@@ -18,9 +18,9 @@ import (
 	"focus/internal/batch/shaping"
 	"focus/internal/batch/tally"
 	"focus/internal/batch/wiring"
+	"focus/internal/batch/wording"
 	"focus/internal/fault/blame"
 	"focus/internal/fault/notice"
-	"focus/internal/fault/secret"
 	"focus/internal/resume/replies"
 	"focus/internal/resume/runseed"
 	"focus/policy"
@@ -46,6 +46,10 @@ type run struct {
 	tasks    *feed
 	warnings *notice.Channel
 	adviser  *adviser.Adviser
+	// algorithm, limits and parser describe the job for the warnings. parser is a name.
+	algorithm adviser.Algorithm
+	limits    adviser.Limits
+	parser    string
 	// flushAfter returns how long a written group may wait for the flush of the sink. It can be nil.
 	flushAfter func() time.Duration
 	// unbind ends the binding of the policy to the context of the run. It can be nil.
@@ -64,8 +68,11 @@ func (r *run) release() {
 func (j Job) open(ctx context.Context) (*run, error) {
 	r := &run{job: j}
 	r.parts = wiring.Parts{Agent: j.Agent, Search: j.Search, Credit: j.Credit, Rewards: j.Rewards, OnError: j.OnError, Value: j.Value}
-	if err := cmp.Or(j.validate(), r.parts.Validate()); err != nil {
+	if err := j.validate(); err != nil {
 		return nil, err
+	}
+	if err := r.parts.Validate(); err != nil {
+		return nil, rewordedError{err, wording.WithFieldsOf(err.Error(), j.Search, j.Credit.Method, j.Credit.Options)}
 	}
 	for _, step := range []func(context.Context) error{r.openWarnings, r.chooseAlgorithm, r.openEnv, r.openPolicy, r.openTasks, r.openPlayer, r.readBack, r.trySearch} {
 		if err := step(ctx); err != nil {
@@ -77,7 +84,8 @@ func (j Job) open(ctx context.Context) (*run, error) {
 		Count: tally.TotalsFrom(tally.Tally{}), Warnings: r.warnings, Method: r.estimator.Method, Weighting: r.estimator.Options.Weighting,
 		Sampling: r.agent.Sampling, Envs: map[string]adviser.Env{"": {RewardUnused: r.replacesEnvReward(), FindsAnswer: true}},
 	}
-	adviser.WarnOfSampling(r.warnings, r.agent.Sampling, r.job.Agent.Arrays)
+	r.limits = r.describeLimits()
+	r.warnOfJob()
 	if err := r.gather(); err != nil {
 		r.release()
 		return nil, err
@@ -110,12 +118,12 @@ func (r *run) openWarnings(ctx context.Context) error {
 		rules[code] = notice.Ignore
 	}
 	r.warnings = notice.New(rules)
-	r.warnings.Listen(func(w notice.Warning) { r.say(ctx, "warning ["+w.Code.Name+"]: "+w.Text) })
-	return wiring.Under("IgnoreWarnings", rules.Validate())
+	r.warnings.ShowWith(func(w notice.Warning) { r.say(ctx, "warning ["+w.Code.Name+"]: "+w.Text) })
+	return rules.Validate()
 }
 
 func (r *run) say(ctx context.Context, line string) {
-	_, _ = fmt.Fprintln(cmp.Or[io.Writer](r.job.Log, os.Stderr), secret.Of(ctx).Scrub(line)) // the job goes on if nobody reads it
+	_, _ = fmt.Fprintln(cmp.Or[io.Writer](r.job.Log, os.Stderr), forUser(ctx, line)) // the job goes on if nobody reads it
 }
 
 func (r *run) chooseAlgorithm(context.Context) (err error) {
@@ -169,7 +177,7 @@ func (r *run) openEnv(ctx context.Context) error {
 	case can.Unscored && len(r.parts.Rewards) == 0:
 		return errors.New("Job.Rewards: is missing, and the environment gives no rewards; reward.Func makes one of a function")
 	case !mayNameTurns && (r.strategy.Rewinds() || r.estimator.Abilities().ReadsMistakes):
-		return errors.New("the search or the estimator needs the turn of a mistake, and nothing in this job can name one. "+
+		return errors.New("the search or the estimator needs the turn of a mistake, and nothing in this job can name one. " +
 			"Let a reward put mistake_turn into Score.Extra, and leave its NoMistakeTurn false")
 	}
 	return nil
@@ -220,6 +228,7 @@ func (r *run) openPlayer(ctx context.Context) error {
 		return err
 	}
 	r.source.Player = loop
+	r.parser = loop.Abilities().Parser
 	sp := a.Sampling
 	sp.Arrays = a.Arrays
 	if err := wiring.CheckArrays(ctx, r.model, sp); err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"focus/internal/batch/adviser"
 	"focus/internal/batch/engine"
@@ -66,19 +67,23 @@ func (r *run) play(ctx context.Context, dir string, log *replies.Log, sink engin
 	if err != nil {
 		return err
 	}
-	guarded := &guardedSink{Sink: sink, run: r, log: log}
+	guarded := &guardedSink{Sink: sink, run: r, log: log, started: time.Now()}
 	err = engine.Run(ctx, r.config(log), r.tasks, guarded)
 	count := r.adviser.Count.Tally()
+	end := adviser.Stopped
+	if err == nil && r.tasks.isComplete() {
+		end = adviser.Complete
+	}
+	r.warnOfCounts(&count, end, guarded.started)
 	guarded.constant.WarnAtEnd(r.warnings, &count)
-	r.warnOfCounts(&count)
 	if broken, ok := errors.AsType[*BrokenError](err); ok && broken.Section != "" {
-		return fmt.Errorf("%w In Go, that key is Job.OnError", broken)
+		return broken // without the words about writing a group
 	}
 	// A warning that stops the job also cancels its rollouts, so it is the cause of any other error.
 	if fatal := r.gather(); fatal != nil {
 		return fatal
 	}
-	if err == nil && !r.tasks.isComplete() {
+	if err == nil && end != adviser.Complete {
 		return fmt.Errorf("the run is not complete: %w", cmp.Or(context.Cause(ctx), errors.New("some groups were not written")))
 	}
 	return err
@@ -100,6 +105,7 @@ type guardedSink struct {
 	engine.Sink
 	run      *run
 	log      *replies.Log
+	started  time.Time
 	constant adviser.ConstantRewards
 }
 
@@ -114,6 +120,7 @@ func (s *guardedSink) Write(g engine.Group) error {
 	}
 	s.constant.Add(g.Task, report)
 	count := s.run.adviser.Count.Tally()
+	s.run.warnOfCounts(&count, adviser.Going, s.started)
 	s.constant.Warn(warnings, &count)
 	if err := cmp.Or(s.run.gather(), s.log.Err()); err != nil {
 		return err

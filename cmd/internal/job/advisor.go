@@ -1,9 +1,12 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 
 	"focus/cmd/internal/job/method"
+	"focus/internal/batch/adviser"
+	"focus/internal/batch/tally"
 	"focus/search/credit"
 )
 
@@ -13,53 +16,43 @@ type advisor struct {
 	plan      *Plan
 	sources   Sources
 	algorithm *Algorithm
-	// hasHindsight says that the search chooses its forks by what was sampled after them. It is set once before the
-	// run, because a trainer can open sources while the run reports its warnings.
-	hasHindsight bool
+	// forksOnlyAtRoot is that of [adviser.Algorithm]. It is set once before the run, because a trainer can open sources
+	// while the run reports its warnings.
+	forksOnlyAtRoot bool
 }
 
 // firstBiasWarning returns the warning about a biased gradient that follows from the job's settings alone. It must be
 // called before the run begins.
 func (a *advisor) firstBiasWarning() string {
-	a.hasHindsight = a.choosesWithHindsight()
+	s := a.algorithm.Strategy
+	a.forksOnlyAtRoot = s.Hindsight() && s.Rollouts != 0 && a.algorithm.allForkOnlyAtRoot(a.sources)
 	return a.biasWarning(nil)
 }
 
-// noAdvantageWarning returns a warning if every advantage of the job will be 0, so that a trainer learns nothing.
-// Otherwise the result is empty.
+// biasWarning is [adviser.Algorithm.BiasWarning] for a job that can have a teacher.
+func (a *advisor) biasWarning(risks map[tally.Risk]int) string {
+	if a.algorithm.Estimate.distill.Only {
+		return "" // no advantage comes from a reward
+	}
+	return a.described().BiasWarning(risks)
+}
+
+// noAdvantageWarning is [adviser.Algorithm.NoAdvantageWarning] for a job that can have a teacher, or an estimator in
+// Python. Both can give advantages to equal rollouts.
 func (a *advisor) noAdvantageWarning() string {
 	if a.algorithm.Estimate.distill.Weight != 0 || method.HasCredit(a.algorithm.Estimate.Method) {
 		return ""
 	}
-	size := a.algorithm.Strategy.Rollouts
-	if size != 1 && !a.algorithm.Strategy.OffAnchor() && !a.algorithm.Estimate.readsMistakes() {
-		const same = ", so all rollouts of a task are the same and their advantages are 0: a trainer learns nothing from this run. "
-		switch sampling := a.plan.Config.Sampling.params(); {
-		case sampling.Temperature == 0:
-			return "sampling.temperature is 0" + same + "Use temperature 1"
-		case sampling.TopK == 1:
-			return "sampling.top_k is 1" + same + "Remove it"
-		}
-	}
-	if size == 1 && a.comparesRollouts() {
-		return fmt.Sprintf("each task has one rollout, and the advantage estimator %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. %s; see `focus help no-advantage`",
-			a.plan.Config.Credit.Kind, a.plan.worded("Raise search.size to 2 or more"))
-	}
-	return ""
+	return a.described().NoAdvantageWarning()
 }
 
-// comparesRollouts reports whether the advantage is always 0 if a task has only one rollout.
-func (a *advisor) comparesRollouts() bool {
-	if a.algorithm.Estimate.Fold != nil || a.algorithm.Estimate.readsMistakes() {
-		return false // turns have rewards of their own
+func (a *advisor) described() adviser.Algorithm {
+	e, c := a.algorithm.Estimate, &a.plan.Config
+	return adviser.Algorithm{
+		Strategy: a.algorithm.Strategy, ForksOnlyAtRoot: a.forksOnlyAtRoot, Sampling: c.Sampling.params(), Language: a.plan.language(),
+		Estimator: c.Credit.Kind, Estimate: e.Estimate, Can: e.abilities(), HasFoldRules: e.Fold != nil,
+		Weighting: cmp.Or(e.Options, &credit.Options{}).Weighting,
 	}
-	reward := 1.0
-	c, err := a.algorithm.Estimate.Estimate(credit.Tree{Nodes: []credit.Node{{Parent: credit.NoParent}, {Turns: 1, Reward: &reward}}})
-	if err != nil || len(c.Nodes) != 2 {
-		return false
-	}
-	advantage := c.Nodes[1].Advantage
-	return advantage == nil || *advantage == 0
 }
 
 // unusedValues returns a warning if the job has a value model by which its search could rank nodes, and the search does
@@ -70,4 +63,26 @@ func (a *advisor) unusedValues() string {
 		return ""
 	}
 	return fmt.Sprintf("%s does not rank its nodes by the value model. If it should, set %s", a.algorithm.Strategy.Name, a.plan.worded("`search."+key+"`"))
+}
+
+// unusedGamma returns a warning if the job sets credit.gamma and that key discounts no turn. Otherwise the result is
+// empty. trees describes the trees that have ended, and is zero before the run.
+func (a *advisor) unusedGamma(trees tally.Shapes) string {
+	if a.algorithm.Estimate.Options == nil || a.algorithm.Estimate.Options.Gamma == 1 {
+		return ""
+	}
+	const cure = ". To prefer short rollouts, subtract a penalty for each turn from the reward"
+	if !a.algorithm.Estimate.abilities().Discounts {
+		return "credit.gamma changes no advantage, because only the estimators td, gae and shrunk discount" + cure
+	}
+	if trees.Forks == 0 && (trees.Trees > 0 || a.algorithm.allForkOnlyAtRoot(a.sources)) {
+		return "credit.gamma discounts once for each fork, and not for each turn. The rollouts that this job compares " +
+			"all part at the same node, so it treats long and short ones alike" + cure
+	}
+	return ""
+}
+
+// abilities returns those of the estimator's method. They are empty if it has none.
+func (e Estimator) abilities() credit.Abilities {
+	return credit.Estimator{Method: e.Method}.Abilities()
 }

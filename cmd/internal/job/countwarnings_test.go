@@ -46,10 +46,10 @@ func requireStarts(t *testing.T, texts []string, starts ...string) {
 
 func TestALongRunWarnsEarlyAndEndsWithItsFinalCounts(t *testing.T) {
 	r, shown := warningRun(t)
-	r.warnOfCounts(counted(50, 50, 40, 0), stageGoing)
-	r.warnOfCounts(counted(100, 50, 45, 0), stageRefresh)
+	r.warnOfCounts(counted(50, 50, 40, 0), adviser.Going)
+	r.warnOfCounts(counted(100, 50, 45, 0), adviser.Refreshing)
 	requireStarts(t, r.live.Plan.Warnings.Texts(), "so far, 45 of 100")
-	r.warnOfCounts(counted(1000, 0, 50, 0), stageComplete)
+	r.warnOfCounts(counted(1000, 0, 50, 0), adviser.Complete)
 	requireStarts(t, *shown, "so far, 40 of 50", "50 of 1000")
 	requireStarts(t, r.live.Plan.Warnings.Texts(), "50 of 1000")
 }
@@ -61,21 +61,21 @@ func TestWhichLossesGetAWarning(t *testing.T) {
 	for name, c := range map[string]struct {
 		set  []string
 		now  rundir.Progress
-		at   stage
+		at   adviser.Stage
 		want []string
 	}{
-		"a tenth":                       {now: counted(240, 0, 24, 24), at: stageComplete},
-		"the largest is first":          {now: counted(240, 0, 25, 58), at: stageComplete, want: []string{"58 of 240", "25 of 240"}},
-		"in either order":               {now: counted(240, 0, 58, 25), at: stageComplete, want: []string{"58 of 240", "25 of 240"}},
+		"a tenth":                       {now: counted(240, 0, 24, 24), at: adviser.Complete},
+		"the largest is first":          {now: counted(240, 0, 25, 58), at: adviser.Complete, want: []string{"58 of 240", "25 of 240"}},
+		"in either order":               {now: counted(240, 0, 58, 25), at: adviser.Complete, want: []string{"58 of 240", "25 of 240"}},
 		"quick failures end first":      {now: counted(24, 216, 24, 0)},
 		"an unlucky first batch":        {now: counted(32, 0, 8, 0)},
 		"a short run waits for its end": {now: young},
 		"but not if that stops it":      {set: []string{"warnings.reply-cut=error"}, now: young, want: []string{"so far, 100 of 100"}},
-		"a stopped run is not final":    {now: young, at: stageStopped, want: []string{"so far, 100 of 100"}},
-		"a chosen limit ends half":      {set: []string{ownLimit}, now: counted(240, 0, 2, 120), at: stageComplete},
-		"it ends more":                  {set: []string{ownLimit}, now: counted(240, 0, 2, 121), at: stageComplete, want: []string{"121 of 240"}},
-		"it is before a smaller loss":   {set: []string{ownLimit}, now: counted(240, 0, 25, 58), at: stageComplete, want: []string{"58 of 240", "25 of 240"}},
-		"half does not stop the job":    {set: []string{"warnings.limit-reached=error"}, now: counted(240, 0, 0, 120), at: stageComplete},
+		"a stopped run is not final":    {now: young, at: adviser.Stopped, want: []string{"so far, 100 of 100"}},
+		"a chosen limit ends half":      {set: []string{ownLimit}, now: counted(240, 0, 2, 120), at: adviser.Complete},
+		"it ends more":                  {set: []string{ownLimit}, now: counted(240, 0, 2, 121), at: adviser.Complete, want: []string{"121 of 240"}},
+		"it is before a smaller loss":   {set: []string{ownLimit}, now: counted(240, 0, 25, 58), at: adviser.Complete, want: []string{"58 of 240", "25 of 240"}},
+		"half does not stop the job":    {set: []string{"warnings.limit-reached=error"}, now: counted(240, 0, 0, 120), at: adviser.Complete},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, shown := warningRun(t, append([]string{"agent.max_steps=500"}, c.set...)...)
@@ -98,13 +98,13 @@ func TestAWarningThatIsAnErrorWaitsForNoMargin(t *testing.T) {
 		change(&now)
 		for value, warnings := range map[string]int{"show": 0, "error": 1} {
 			r, shown := warningRun(t, "warnings."+code+"="+value)
-			r.warnOfCounts(now, stageGoing)
+			r.warnOfCounts(now, adviser.Going)
 			require.Len(t, *shown, warnings, "%s: %s", code, value)
 		}
 	}
 	r, shown := warningRun(t, "warnings.reply-cut=error")
-	r.warnOfCounts(counted(20, 200, 2, 0), stageGoing)
-	r.warnOfCounts(counted(19, 200, 19, 0), stageGoing)
+	r.warnOfCounts(counted(20, 200, 2, 0), adviser.Going)
+	r.warnOfCounts(counted(19, 200, 19, 0), adviser.Going)
 	require.Empty(t, *shown, "a tenth, or too few rollouts")
 }
 
@@ -121,7 +121,7 @@ func TestAFullContextReplacesTheWarningOfAConstantRewardOnlyIfItGetsItsOwn(t *te
 		}
 		r.Evaluates = true // it then needs no files
 		r.outageWait = new(blame.OutageWait)
-		r.warn(full(finished, 64), stageComplete)
+		r.warn(full(finished, 64), adviser.Complete)
 		requireStarts(t, *shown, want)
 	}
 }
@@ -129,25 +129,8 @@ func TestAFullContextReplacesTheWarningOfAConstantRewardOnlyIfItGetsItsOwn(t *te
 func TestAResumedRunDropsAnEarlyWarningThatNoLongerHolds(t *testing.T) {
 	r, _ := warningRun(t)
 	kept := keptWarnings{earlier: []notice.Warning{{Code: notice.ReplyCut, Text: "so far, 20 of 20"}}}
-	r.warnOfCounts(counted(500, 0, 20, 0), stageStopped)
+	r.warnOfCounts(counted(500, 0, 20, 0), adviser.Stopped)
 	require.Len(t, kept.merge(t.Context(), r.live.Plan), 1)
-	r.warnOfCounts(counted(1000, 0, 20, 0), stageComplete)
+	r.warnOfCounts(counted(1000, 0, 20, 0), adviser.Complete)
 	require.Empty(t, kept.merge(t.Context(), r.live.Plan))
-}
-
-func TestAdviceIsInTheLanguageOfTheJob(t *testing.T) {
-	for advice, want := range map[string]string{
-		"Raise agent.max_tokens (now 8). Or not.":    `Raise agent={"max_tokens": …} (now 8). Or not.`,
-		"raise env.limits.call_time":                 `raise env={"limits": {"call_time": …}}`,
-		"use `credit.overlong: score`":               `use credit={"overlong": "score"}`,
-		"Set `sampling.temperature: 1`":              `Set sampling={"temperature": 1}`,
-		"write `reward: [env, …]`":                   `write reward=["env", …]`,
-		"add tasks.epochs":                           `add set={"tasks.epochs": …}`,
-		"use `credit: rloo`":                         `use credit="rloo"`,
-		"`context: {kind: segments, tokens: 128}`":   `context={"kind": "segments", "tokens": 128}`,
-		"`context: {kind: summarize, guided: true}`": "Summarize(guided=True)",
-	} {
-		require.Equal(t, want, (&Plan{FromPython: true}).worded(advice))
-		require.Equal(t, advice, new(Plan).worded(advice))
-	}
 }

@@ -13,9 +13,9 @@ import (
 
 // badFoldLoss counts the folds whose notes are unusable, or the rollouts that such notes have ended if their share is
 // larger.
-func (ss Sources) badFoldLoss(f *tally.Folding, ends *tally.Ends) loss {
+func (ss Sources) badFoldLoss(f *tally.Folding, ends *tally.Ends) adviser.Loss {
 	bad, ended := f.Notes.Bad(), ends.Stops[rollout.StopFoldFailed]
-	l := loss{Code: notice.FoldBad, lost: bad, all: f.Notes.Count, rollouts: f.Notes.Rollouts}
+	l := adviser.Loss{Code: notice.FoldBad, Lost: bad, All: f.Notes.Count, Rollouts: f.Notes.Rollouts}
 	if bad == 0 {
 		return l
 	}
@@ -25,15 +25,15 @@ func (ss Sources) badFoldLoss(f *tally.Folding, ends *tally.Ends) loss {
 	}
 	if f.Notes.Discarded > 0 {
 		text += fmt.Sprintf(". After %d of these folds the rollout went on unfolded", f.Notes.Discarded)
-		l.stopsAtOnce = true
+		l.StopsAtOnce = true
 	}
-	if endedByNotes := min(bad, ended); endedByNotes*l.all > bad*ends.Finished {
+	if endedByNotes := min(bad, ended); endedByNotes*l.All > bad*ends.Finished {
 		// If a rollout has many folds, rare bad notes end many rollouts. Better notes then help less than going on.
 		hasLimit := func(s *Source) bool { return s.Plan.Config.Agent.MaxFoldFailures > 0 }
-		if !l.matters() && slices.ContainsFunc(ss, hasLimit) {
+		if !l.Matters() && slices.ContainsFunc(ss, hasLimit) {
 			advice = ss[0].Plan.worded("To go on unfolded while the context has room, raise agent.max_fold_failures")
 		}
-		l.lost, l.all = endedByNotes, ends.Finished
+		l.Lost, l.All = endedByNotes, ends.Finished
 	}
 	l.Text = text + ". " + advice + adviser.ExampleSentence("The first, ", f.FirstBadNotes)
 	return l
@@ -61,14 +61,14 @@ func (s *Source) lacksGuidedFold() bool {
 }
 
 // foldLoss counts the rollouts of the source that a limit has ended during a fold, or right after one.
-func (s *Source) foldLoss(t *tally.Ends) loss {
+func (s *Source) foldLoss(t *tally.Ends) adviser.Loss {
 	advice := s.cutNotesAdvice(t)
 	if 2*min(t.Stops[rollout.StopFoldFailed], t.CutInFold-t.Stops[rollout.StopFoldStuck]) <= t.CutInFold {
 		advice = "What stays after the fold fills the model's window: " + s.keepLessAdvice()
 	}
 	text := fmt.Sprintf("a limit ended %d of %d rollouts%s at a fold. %s", t.CutInFold, t.Finished, s.ofSource(), s.Plan.worded(advice))
-	l := lossOfRollouts(notice.FoldCut, s.Plan.Source, t.CutInFold, t.Finished, text)
-	l.stopsAtOnce = true
+	l := adviser.LossOfRollouts(notice.FoldCut, s.Plan.Source, t.CutInFold, t.Finished, text)
+	l.StopsAtOnce = true
 	return l
 }
 

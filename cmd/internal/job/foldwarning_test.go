@@ -43,7 +43,7 @@ func TestAJobNamesTheLimitThatEndedAFold(t *testing.T) {
 			s.Plan.Config.Agent.MaxRolloutTokens = c.budget
 			s.agent.Context = c.manager
 			l := s.foldLoss(&counts.Ends)
-			require.Equal(t, c.advice != "", l.matters())
+			require.Equal(t, c.advice != "", l.Matters())
 			if c.advice != "" {
 				require.Regexp(t, `^a limit ended 1 of 2 rollouts at a fold\. [^.]*`+regexp.QuoteMeta(c.advice)+"$", l.Text)
 			}
@@ -67,7 +67,7 @@ func TestAFewBadFoldsGiveNoWarning(t *testing.T) {
 		p.Stops = map[rollout.StopReason]int{rollout.StopFoldFailed: c.ended}
 		p.Notes = tally.Notes{Count: 100, Faults: map[foldcheck.Fault]int{foldcheck.Empty: c.bad}}
 		l := Sources{{Plan: &Plan{Config: Config{Agent: Agent{MaxFoldFailures: 1}}}}}.badFoldLoss(&p.Folding, &p.Ends)
-		require.Equal(t, c.advice != "", l.matters(), name)
+		require.Equal(t, c.advice != "", l.Matters(), name)
 		require.Contains(t, l.Text, c.advice, name)
 	}
 }

@@ -6,12 +6,9 @@ import (
 	"slices"
 
 	"focus/cmd/internal/job/method"
-	"focus/internal/batch/convert"
 	"focus/internal/batch/engine"
 	"focus/internal/batch/rundir"
 	"focus/internal/batch/wiring"
-	"focus/search"
-	"focus/search/credit"
 )
 
 // rootWeight returns the weight that the root of each tree of a source has in the loss. stored has the weights that a
@@ -48,12 +45,6 @@ func (s *Source) hasOneReply() bool {
 		return false
 	}
 	return s.Plan.singleReply() || wiring.HasOneReply(s.Env.Abilities(), s.Player)
-}
-
-// trainsOnlyRoots reports whether a search strategy trains only rollouts that begin at the root. The branches of such a
-// strategy, if it has any, are probes.
-func trainsOnlyRoots(s search.Strategy) bool {
-	return convert.RootWeight(s) == credit.FirstRollouts && !s.Rewinds()
 }
 
 // rootWeights returns the weight of the trees of each source, as far as it is fixed. The weights in stored come first.

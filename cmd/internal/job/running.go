@@ -92,7 +92,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	if r.Began != nil {
 		r.Began(r.adviser.Count.Tally())
 	}
-	done := make(chan stage, 1)
+	done := make(chan adviser.Stage, 1)
 	reporter, ctx := errgroup.WithContext(ctx)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -100,9 +100,9 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	tasks := &feed{sources: l.Sources, schedule: l.Schedule, order: l.Schedule.Order(), left: l.Schedule.Planned, log: r.log, skipped: r.files.Skipped, dir: r.Out}
 	complete, err := l.Plan.Mode.play(ctx, r, tasks, c)
 	if complete && err == nil {
-		done <- stageComplete
+		done <- adviser.Complete
 	} else {
-		done <- stageStopped
+		done <- adviser.Stopped
 	}
 	r.writeErr = cmp.Or(reporter.Wait(), r.log.Close())
 	// A run is not complete after a warning that the job makes an error, even if all its groups are written. Otherwise
@@ -184,13 +184,13 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 // first replays turns that the file has counted already. The reporter appends nothing until the run has caught up, so
 // that the counts in the file do not go back. The reporter also stores the warnings, and calls stop at a warning that
 // the job makes an error.
-func (r *running) reporter(ctx context.Context, stop func(), done <-chan stage) error {
+func (r *running) reporter(ctx context.Context, stop func(), done <-chan adviser.Stage) error {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
 	for n, last := 0, false; ; n++ {
-		at := stageGoing
+		at := adviser.Going
 		if n%refreshEvery == refreshEvery-1 {
-			at = stageRefresh
+			at = adviser.Refreshing
 		}
 		select {
 		case <-tick.C:

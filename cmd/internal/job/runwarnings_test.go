@@ -9,11 +9,9 @@ import (
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/batch/rundir"
-	"focus/internal/batch/tally"
 	"focus/internal/config"
 	"focus/internal/fault/notice"
 	"focus/policy"
-	"focus/rollout"
 )
 
 // leaving is an environment that warns when it is closed.
@@ -53,14 +51,6 @@ func TestAWarningOfClosingIsStored(t *testing.T) {
 		require.NoError(t, err)
 		assert.Contains(t, stored, left)
 	}
-}
-
-func TestAFewRewardsMakeNoFixedHorizon(t *testing.T) {
-	s := Source{Plan: &Plan{Config: Config{Agent: Agent{MaxSteps: 3}}}}
-	limits := tally.Limits{Ended: map[rollout.StopReason]int{rollout.StopMaxSteps: 20}, Rewarded: 10}
-	require.False(t, s.hasFixedHorizon(limits))
-	limits.Rewarded++
-	require.True(t, s.hasFixedHorizon(limits))
 }
 
 func TestKeptWarningsSurviveAResumeWithTheirNewerCounts(t *testing.T) {

@@ -2,7 +2,6 @@ package job
 
 import (
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,30 +21,15 @@ import (
 	"focus/search"
 )
 
-// unscoredLoss counts the rollouts that have ended without a reward. withScore counts the others.
-func (r *running) unscoredLoss(s *tally.Scores, withScore int) loss {
-	missing := s.WithoutScore() - s.RewardBroke // rollouts whose reward broke have a warning of their own
-	ended := withScore + missing
+// unscoredLoss counts the rollouts that have ended without a reward, if the job needs one.
+func (r *running) unscoredLoss(t *tally.Tally) adviser.Loss {
+	l := adviser.UnscoredLoss(t)
 	// With a teacher, a job learns without rewards. If such a job has no rewards at all, that is on purpose.
-	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && s.Scored == 0 {
-		missing = 0
+	if d := r.live.Algorithm.Estimate.distill; d.Only || d.Weight != 0 && t.Scored == 0 {
+		l.Lost = 0
+		l.Rollouts = 0
 	}
-	var why []string
-	for _, stop := range slices.Sorted(maps.Keys(s.Unscored)) {
-		why = append(why, fmt.Sprintf("%s %d", stop, s.Unscored[stop]))
-	}
-	advice := "Let the environment give a reward for such an end"
-	for _, name := range slices.Sorted(maps.Keys(s.Rewards)) {
-		if n := s.Rewards[name].Skipped; n >= missing {
-			advice = fmt.Sprintf("The reward %s has returned None %d times: return 0 for a wrong answer", name, n)
-		}
-	}
-	if 2*(s.Unscored[rollout.StopFoldFailed]+s.Unscored[rollout.StopFoldStuck]) > missing {
-		advice = "Most of them ended at a fold, so fix that first"
-	}
-	text := fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them, and a model that is behind can learn to end that way. %s; see \"Rollouts without a reward\" in `focus help training`",
-		missing, ended, strings.Join(why, ", "), advice)
-	return lossOfRollouts(notice.NoReward, "", missing, ended, text)
+	return l
 }
 
 // warnOfJob gives the warnings that follow from the job's settings alone, before the run starts. Most of them concern
@@ -70,7 +54,7 @@ func (l *Live) warnOfJob() {
 }
 
 // warn gives the warnings that follow from the run so far.
-func (r *running) warn(p rundir.Progress, at stage) {
+func (r *running) warn(p rundir.Progress, at adviser.Stage) {
 	channel := r.live.Plan.Warnings
 	r.live.Gather()
 	channel.Warn(notice.ServerGone, GoneWarning(r.outageWait))
@@ -78,7 +62,7 @@ func (r *running) warn(p rundir.Progress, at stage) {
 		r.warnOfEvents(p)
 	}
 	r.warnOfCounts(p, at)
-	if at >= stageStopped {
+	if at >= adviser.Stopped {
 		r.constantRewards.WarnAtEnd(channel, &p.Tally)
 	}
 	r.constantRewards.Warn(channel, &p.Tally)
@@ -131,11 +115,11 @@ func (l *Live) Gather() {
 }
 
 // pictureTokenLoss counts the rollouts in which the model has sampled a token that only an image may have.
-func pictureTokenLoss(e *tally.Ends) loss {
+func pictureTokenLoss(e *tally.Ends) adviser.Loss {
 	n := e.Stops[rollout.StopPictureToken]
 	text := fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only an image may have. They are scored, but not trained; see `focus help images`", n, e.Finished)
-	l := lossOfRollouts(notice.PictureToken, "", n, e.Finished, text)
-	l.stopsAtOnce = true
+	l := adviser.LossOfRollouts(notice.PictureToken, "", n, e.Finished, text)
+	l.StopsAtOnce = true
 	return l
 }
 

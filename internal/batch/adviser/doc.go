@@ -7,5 +7,8 @@
 //	summary := a.Count.Tally()
 //
 // Each group carries a [Report] to the sink. A report is plain data, so a worker can send it to the machine that writes
-// the run. Warnings that name the keys of a job file are worded where these keys are known, from the same counts.
+// the run.
+//
+// [Algorithm], [Limits] and [Review] give the warnings that job files and Go programs share. Their advice names the keys
+// of a job file, which package wording says in other languages.
 package adviser
