@@ -29,8 +29,8 @@ func TestTheSamplingOfAFoldIsCheckedAgainstTopLogprobsAtTheStart(t *testing.T) {
 		j.Agent.Context = m
 		dir := newDir(t)
 		_, err := j.Run(t.Context(), dir)
-		require.ErrorContains(t, err, "context: sampling: the folds have these parameters")
-		assert.ErrorContains(t, err, "set policy.logprobs to processed")
+		require.ErrorContains(t, err, "Agent.Context: sampling: the folds have these parameters")
+		assert.ErrorContains(t, err, "set tinylm.PolicyConfig.Logprobs to processed")
 		assert.NoDirExists(t, dir)
 	}
 }

@@ -67,7 +67,7 @@ func TestTheErrorOfAPartNamesItsFields(t *testing.T) {
 func TestEachPhraseIsInAMessage(t *testing.T) {
 	unseen := slices.Concat(slices.Collect(maps.Keys(phrases)), withoutField)
 	root := os.DirFS("../../..")
-	for _, folder := range []string{"internal/batch", "internal/turn", "internal/fault/blame", "agent", "env", "parser", "policy/render"} {
+	for _, folder := range []string{"internal/batch", "internal/turn", "internal/fault/blame", "agent", "env", "parser", "policy"} {
 		require.NoError(t, fs.WalkDir(root, folder, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/wording/") {
 				return err
