@@ -4,7 +4,7 @@ Functions that pass a reward are for trainers that compute advantages themselves
 rollouts that share tokens, so these functions refuse the sequences of a tree. Most of these trainers also count the rollouts
 of a group: give them `filled(group, size)`. `prime_rl` and `tinker` take the sequences that are `trainable`.
 
-The functions for verl, SkyRL and slime pass on the images of a sequence. The others refuse a sequence with images.
+The functions for verl, SkyRL and slime pass on the images and top logprobs of a sequence. The others refuse a sequence with images.
 
 `trl` and `skyrl` also take a batch or its groups, and all take the `views()` of these. They make lists only of what the trainer gets.
 """
@@ -48,7 +48,10 @@ def verl_session(group: Sequence[Row], session_id: int, version: int) -> list[di
     found = _rollouts(viewed(group))
     if session_id >= len(found) or not _usable(found[session_id]):
         return []
-    return [_verl(row, version) for row in found[session_id]]
+    rows = found[session_id]
+    if len({_top.of_response(row) is None for row in rows}) > 1:  # verl wants a field for all sequences or for none
+        raise _greedy_fold(rows[0])
+    return [_verl(row, version) for row in rows]
 
 
 def trl(rows: Sequences) -> dict[str, list[Any]]:
@@ -97,7 +100,7 @@ def slime(row: Row, processor: Any = None) -> dict[str, Any]:
         "reward": _comparable_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
         "metadata": {"focus_advantage": _advantage(row)},
-    } | _replay.for_slime(*_checked_replay(row)) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
+    } | _slime_arrays(row) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
 
 
 def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], list[float]]:
@@ -212,11 +215,22 @@ def _verl(row: Row, version: int) -> dict[str, Any]:
     prompt, response, mask, logprobs = _split(row)
     experts, _ = _replayed(row)
     teacher = _teacher.for_verl(row["token_ids"], named, _teacher.top_k(named)) if (named := _teacher.taught(row)) else {}
+    centering = _top.for_verl(top) if (top := _checked_top(row)) else {}
     return {
         "prompt_ids": prompt, "response_ids": response, "response_mask": mask, "response_logprobs": logprobs,
-        "reward_score": _checked_reward(row), "num_turns": len(stored_info(row)["turns"]), "metrics": {},
-        "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)} | teacher,
+        "reward_score": _checked_reward(row), "num_turns": 1 if centering else len(stored_info(row)["turns"]), "metrics": {},
+        "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)} | teacher | centering,
     } | ({} if experts is None else {"routed_experts": experts.copy()}) | _pictures.for_verl(row.get("pictures") or ())
+
+
+def _slime_arrays(row: Row) -> dict[str, Any]:
+    """Returns the arrays that the row has. With a sampling mask, slime centers over that mask and not over the top ids."""
+    experts, kept = _checked_replay(row)
+    fields = _replay.for_slime(experts, kept)
+    if kept is None:
+        return fields | (_top.for_slime(top) if (top := _checked_top(row)) else {})
+    # If the top logprobs do not cover the mask, slime refuses score centering itself.
+    return fields | ({"rollout_top_p_log_probs": _top.of_members(top, kept)} if (top := _top.of_masks(row)) else {})
 
 
 def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
@@ -229,11 +243,9 @@ def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
     if experts[0] is not None:
         fields["rollout_expert_indices"] = [_replay.skyrl_experts(one) for one in experts]
     if kept[0] is not None:
-        top_k = rows[0]["top_k"] or 0
-        tops = [_top.of_response(row) for row in rows]
-        # Fewer top logprobs than top_k do not cover a mask. SkyRL then refuses score centering itself.
-        covers = top_k > 0 and all(top and top.ids.shape[1] >= top_k for top in tops)
-        fields["rollout_sample_support"] = _replay.skyrl_supports(kept, top_k, tops if covers else [None] * len(rows))
+        # If the top logprobs do not cover all masks, SkyRL refuses score centering itself.
+        tops = [_top.of_masks(row) for row in rows]
+        fields["rollout_sample_support"] = _replay.skyrl_supports(kept, rows[0]["top_k"] or 0, tops if all(tops) else [None] * len(rows))
     return fields
 
 
@@ -245,6 +257,18 @@ def _checked_replay(row: Row) -> tuple[Any, Any]:
         if any(trained and not size for trained, size in zip(row["loss_mask"][row["prompt_len"] :], sizes)):
             raise ValueError(f"rollout {row['rollout_id']}: only a part of a sequence with a fold in place has a sampling mask: remove context.sampling from the job")
     return experts, kept
+
+
+def _checked_top(row: Row) -> _top.Top | None:
+    """Returns the top logprobs of a row, for a trainer that would center a trained token with the fillers."""
+    top = _top.of_response(row)
+    if top and not top.covers(row["loss_mask"][row["prompt_len"] :]):
+        raise _greedy_fold(row)
+    return top
+
+
+def _greedy_fold(row: Row) -> ValueError:
+    return ValueError(f"rollout {row['rollout_id']}: a greedy fold has no top logprobs: remove context.sampling or sampling.top_logprobs from the job")
 
 
 def _split(row: Row) -> tuple[list[int], list[int], list[int], list[float]]:

@@ -35,6 +35,12 @@ def folded():
     return play("notes", "env.limits.round_calls=2", FOLDS)
 
 
+def with_top_logprobs():
+    """A run with folds and groups of 2, which has 4 top logprobs for each sampled token."""
+    top = "sampling={temperature: 1, top_logprobs: 4}"
+    return play("notes", "tasks.count=1", "env.limits.round_calls=2", "search={kind: group, size: 2}", "credit=grpo", FOLDS, top)
+
+
 def tree():
     """A run whose rollouts share tokens."""
     return play("search/tree-grpo")

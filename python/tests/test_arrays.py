@@ -95,6 +95,42 @@ class ArraysTest(unittest.TestCase):
                 numpy.split(sample["rollout_top_p_token_ids"], sample["rollout_top_p_token_offsets"][1:-1]),
             )
 
+    def folded(self, of_job, **context):
+        """Returns the sequences of one rollout with a fold, and with 3 top logprobs. of_job: its sampling."""
+        path = self.job(
+            *(routed.VLLM if "top_k" in of_job else ["--generate=ids"]),
+            "--top-logprobs",
+            sampling=of_job | {"top_logprobs": 3},
+            search={"kind": "group", "size": 2},
+            agent={"max_steps": 3, "max_parse_failures": 9, "max_fold_failures": 9},
+            context={"kind": "summarize", "trigger": {"kind": "turns", "every": 2}, "max_interactions": 1} | context,
+        )
+        with Job(path, out=self.dir / "run") as job:
+            rows = job.batch(1).rows()
+        self.assertTrue(any("fold" in row["span_tag"] for row in rows))
+        return [row for row in rows if row["rollout_id"] == rows[0]["rollout_id"]]
+
+    def test_the_converter_for_verl_refuses_top_logprobs_with_a_greedy_fold(self):
+        rows = self.folded({}, sampling={"temperature": 0})
+        self.assertRaisesRegex(ValueError, "a greedy fold has no top logprobs", trainers.verl_session, rows, 0, 0)
+
+    def test_the_converters_refuse_top_logprobs_with_a_greedy_fold_in_place(self):
+        rows = self.folded({}, sampling={"temperature": 0}, in_place=True)
+        self.assertRaisesRegex(ValueError, "a greedy fold has no top logprobs", trainers.verl_session, rows, 0, 0)
+        self.assertRaisesRegex(ValueError, "a greedy fold has no top logprobs", trainers.slime, rows[0])
+
+    def test_the_masks_of_a_fold_with_a_larger_top_k_get_no_logprobs(self):
+        rows = self.folded({"top_k": 3}, sampling={"temperature": 1, "top_k": 4})
+        self.assertEqual({row["top_k"] for row in rows}, {3, 4})
+        for row in rows:
+            self.assertEqual("rollout_top_p_log_probs" in trainers.slime(row), row["top_k"] == 3)
+        skyrl = unittest.mock.Mock()
+        modules = "skyrl.train.generators.base", "skyrl.backends.skyrl_train.utils.sample_support"
+        with unittest.mock.patch.dict("sys.modules", dict.fromkeys(modules, skyrl)):
+            trainers.skyrl(rows)
+        given = [call.kwargs["logprobs"] for call in skyrl.CompactSampleSupport.from_token_ids.call_args_list]
+        self.assertEqual([one is None for one in given], [True] * len(rows))
+
     def test_a_pack_shares_only_tokens_with_the_same_experts(self):
         def row(*experts):
             entry = {

@@ -6,7 +6,7 @@ import math
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from ..named import Sets, _decoded
 from ..row import Row
@@ -21,6 +21,10 @@ class Top(NamedTuple):
     ids: NDArray[np.int32]
     logprobs: NDArray[np.float32]
 
+    def covers(self, loss_mask: ArrayLike) -> bool:
+        """Says whether each trained token has top logprobs. Those of a greedy fold have none."""
+        return bool((self.ids[np.asarray(loss_mask, np.bool_), 0] >= 0).all())
+
 
 def of_response(row: Row) -> Top | None:
     """Returns the top logprobs of what follows the prompt of a row, if its job has recorded them."""
@@ -30,13 +34,35 @@ def of_response(row: Row) -> Top | None:
     return Top(*(_decoded(entries[name])[row["prompt_len"] :] for name in ("top_ids", "top_logprobs")))
 
 
+def of_masks(row: Row) -> Top | None:
+    """Returns `of_response(row)` if that is wide enough for `of_members`. A fold can have its own top-k."""
+    top = of_response(row)
+    return top if top and 0 < (row["top_k"] or 0) <= top.ids.shape[1] else None
+
+
 def unsampled(length: int, k: int) -> Top:
     """Returns the top logprobs of a response in which nothing was sampled."""
     return Top(np.full((length, k), -1, np.int32), np.full((length, k), -np.inf, np.float32))
 
 
+def for_slime(top: Top) -> dict[str, NDArray[np.generic]]:
+    """Returns fields of slime's `Sample`, for sampling without top-p. miles takes them too.
+
+    slime wants different ids and finite logprobs also where nothing was sampled, and gives them an even distribution.
+    """
+    k = top.ids.shape[1]
+    is_sampled = top.ids[:, :1] >= 0
+    return {
+        "rollout_topk_token_ids": np.where(is_sampled, top.ids, np.arange(k, dtype=np.int32)),
+        "rollout_topk_log_probs": np.where(is_sampled, top.logprobs, -np.log(np.float32(k))),
+    }
+
+
 def for_verl(top: Top) -> dict[str, NDArray[np.generic]]:
-    """Returns extra fields of verl's `AgentLoopOutput`.
+    """Returns extra fields of verl's `AgentLoopOutput`, whose `num_turns` must then be 1.
+
+    verl takes them only with one turn, because its own tool loop has none for the tokens of observations. These have
+    an entry for each token, and the loss treats each token alone.
 
     verl reads the trainer's logprob of every id, so an empty place gets an id that its row lacks. Where nothing was
     sampled, the K ids are equally likely, as in verl's own padding.

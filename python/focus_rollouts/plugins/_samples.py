@@ -97,6 +97,13 @@ class Sample:
     def shown(self) -> Shown:
         return Shown(self.ids.data, self.pictures)
 
+    def recorded_top(self, width: int) -> _top.Top:
+        """Returns `top`, for a loss that needs so many top logprobs. A blank sequence gets -1 and minus infinity."""
+        top = self.top or _top.unsampled(len(self.response), width)
+        if not top.covers(self.mask):
+            raise ValueError("a trained token lacks the top logprobs that score centering needs: no fold may be greedy")
+        return top
+
     def listed_mask(self) -> list[int]:
         """Returns the mask as 0 and 1."""
         listed: list[int] = self.mask.astype(np.int8).tolist()

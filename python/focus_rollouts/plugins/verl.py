@@ -342,7 +342,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
                     for sample in rows
                 ]
                 for output, sample in zip(outputs, rows) if top else ():
-                    _add_top(output, sample.top or _top.unsampled(len(sample.response), top))
+                    _add_top(output, sample.recorded_top(top))
                 for output, sample in zip(outputs, rows) if figures else ():
                     output.extra_fields[SEQUENCE] = Carried.of(sample).packed()
                 if figures and session == 0:
@@ -398,11 +398,7 @@ def _output(sample: Sample, versions: tuple[int, int], top_k: int | None, **more
 
 
 def _add_top(output: AgentLoopOutput, top: _top.Top) -> None:
-    """Adds the top logprobs for score centering.
-
-    verl takes them only with one turn, because its own tool loop has none for the tokens of observations. These have
-    an entry for each token, and the loss treats each token alone. `_put` then stores the true number of turns.
-    """
+    """Adds the top logprobs for score centering. `_put` then stores the true number of turns."""
     output.extra_fields |= _top.for_verl(top)
     output.num_turns = 1
 

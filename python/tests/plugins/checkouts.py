@@ -2,27 +2,34 @@
 
 import collections
 import os
+import pathlib
 import sys
+import tempfile
+import unittest
 from types import SimpleNamespace
 from unittest import mock
 
 import msgspec
+import numpy
+import routed
 import runs
 import slime_flags
 import torch
-from focus_rollouts import Run, filled, trainers, weighted
+from focus_rollouts import Job, Run, arrays, filled, trainers, weighted
 from focus_rollouts.plugins._slime.rules import HOOK
 from theirs import SIZE, GradientTest, batches, filler_scale, kept, load, padded
 from transformers import AutoModelForCausalLM
 
 
 class SlimeTest(GradientTest):
-    def converted(self, rows):
+    centering = ("--use-score-centering", "--score-centering-top-k=4", "--pg-loss-type=reinforce")
+
+    def converted(self, rows, *flags):
         """Returns what the trainer makes of the converter's samples."""
         import slime_on_cpu
         from slime.utils.types import Sample
 
-        args = slime_on_cpu.parsed(*slime_flags.LINE.split(), custom_reward_post_process_path=HOOK)
+        args = slime_on_cpu.parsed(*slime_flags.LINE.split(), *flags, custom_reward_post_process_path=HOOK)
         return slime_on_cpu.converted(args, [Sample.from_dict(trainers.slime(row)) for row in rows])
 
     def advantages(self, rows):
@@ -47,18 +54,55 @@ class SlimeTest(GradientTest):
         rows = kept(Run(runs.flaky(runs.SOFT)).groups())
         self.assert_gradient(rows, self.advantages(rows))
 
+    def test_score_centering_gets_the_top_logprobs(self):
+        [group] = Run(runs.with_top_logprobs()).groups()
+        rows = filled(group, 4)
+        out = self.converted(rows, *self.centering)
+        for i, row in enumerate(rows):
+            start, is_sampled = row["prompt_len"], numpy.array(row["sampled_mask"], bool)
+            for theirs, ours in ("rollout_topk_token_ids", "top_ids"), ("rollout_topk_log_probs", "top_logprobs"):
+                numpy.testing.assert_array_equal(out[theirs][i][is_sampled[start:]], arrays(row)[ours][is_sampled])
+
+
+class SlimeMasksTest(unittest.TestCase):
+    def test_score_centering_gets_the_logprobs_of_each_mask(self):
+        """slime checks that each mask has the sampled token with its logprob."""
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        url = self.enterContext(routed.server(*routed.VLLM, "--top-logprobs"))
+        keys = {
+            "tasks": {"count": 1},
+            "env": "calculator",
+            "search": {"kind": "group", "size": 4},
+            "agent": {"max_steps": 2},
+            "sampling": {"top_p": 0.9, "top_k": 4, "top_logprobs": 4},
+            "policy": {"kind": "server", "url": url, "tokenizer": routed.model(folder)},
+            "arrays": ["sampling_mask"],
+        }
+        with Job(keys, out=folder / "run") as job:
+            rows = job.batch(1).rows()
+        out = SlimeTest().converted(rows, *SlimeTest.centering, "--rollout-top-p=0.9")
+        for row, logprobs, offsets in zip(rows, out["rollout_top_p_log_probs"], out["rollout_top_p_token_offsets"]):
+            sums = [numpy.exp(one).sum() for one in numpy.split(logprobs, offsets[1:-1])]
+            want = numpy.exp(arrays(row)["top_logprobs"][row["prompt_len"] :]).sum(1)
+            numpy.testing.assert_allclose(sums, want, rtol=1e-6)
+
 
 class MilesTest(SlimeTest):
-    def converted(self, rows):
+    centering = ("--loss-type=score_centering", "--rollout-top-logprobs-num=4")
+
+    def converted(self, rows, *flags):
         import miles_on_cpu
         from miles.ray.rollout.train_data_conversion import convert_samples_to_train_data
+        from miles.rollout.generate_utils.rollout_topk_logprobs import validate_rollout_topk_logprobs_sample
         from miles.utils.types import Sample
 
         line = [*slime_flags.LINE.split(), "--rollout-num-gpus=1", f"--custom-reward-post-process-path={HOOK}"]
-        args = miles_on_cpu.for_rollouts(miles_on_cpu.parsed(*line))
+        args = miles_on_cpu.for_rollouts(miles_on_cpu.parsed(*line, *flags))
         samples = [Sample.from_dict(trainers.slime(row)) for row in rows]
         for sample in samples:
             sample.validate()
+            if args.rollout_top_logprobs_num:
+                validate_rollout_topk_logprobs_sample(sample, args.rollout_top_logprobs_num)
         return convert_samples_to_train_data(args, samples, {}, None, trainers.slime_advantages)
 
 

@@ -1,11 +1,16 @@
 """verl's score centering, with its FSDP2 workers on two ranks. The stage `trainers` runs this file as it runs steps_verl.py."""
 
+import unittest
+
 import centered
+import runs
 import steps_verl
 import steps_verl_async
 import torch
 from contract import ENTROPY, KL, REFERENCE, Case, take_gradient, weight
+from focus_rollouts import Run, arrays, trainers
 from test_verl_plugin import OmegaConf, VerlTrainerTest
+from verl.experimental.agent_loop.agent_loop import AgentLoopOutput
 from verl_ranks import omega_conf_to_dataclass
 
 ROLLOUT = "actor_rollout_ref.rollout"
@@ -60,6 +65,17 @@ class WeightedTest(steps_verl.WithRanks):
             losses = -advantages * own + KL * (gap.exp() - gap - 1).clamp(max=10) - ENTROPY * entropy
             ((losses * weights).sum() / weight(update)).backward()
         return take_gradient(self.model)
+
+
+class ConverterTest(unittest.TestCase):
+    def test_verl_finds_the_top_logprobs_of_a_token_at_the_place_that_predicts_it(self):
+        [group] = Run(runs.with_top_logprobs()).groups()
+        rows = [row for row in group if row["rollout_id"] == group[0]["rollout_id"]]
+        self.assertGreater(max(row["span_kind"].count("generated") for row in rows), 1)
+        for row, given in zip(rows, trainers.verl_session(group, 0, 0), strict=True):
+            fields, at = AgentLoopOutput(**given).as_dict(), centered.trained(row)
+            for theirs, ours in ("rollout_topk_ids", "top_ids"), ("rollout_topk_log_probs", "top_logprobs"):
+                self.assertEqual(fields[theirs][at - 1].tolist(), arrays(row)[ours][at].tolist())
 
 
 class SettingsTest(VerlTrainerTest):

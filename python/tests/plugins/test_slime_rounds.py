@@ -215,6 +215,8 @@ class SettingsTest(PluginTest):
         ids, logprobs = without_slime().distribution(sample, 2).values()
         self.assertEqual(ids.tolist(), [[7, 3], [0, 1]])
         numpy.testing.assert_allclose(logprobs, [[-0.5, -1], [numpy.log(0.5)] * 2])
+        with self.assertRaisesRegex(ValueError, "a trained token lacks the top logprobs"):
+            without_slime().distribution(dataclasses.replace(sample, mask=[True, True]), 2)
         masked = dataclasses.replace(sample, kept=Sets(numpy.int32([3, 7]), numpy.int32([0, 2, 2])))
         self.assertEqual(without_slime().distribution(masked, 2)["rollout_top_p_log_probs"].tolist(), [-1, -0.5])
 

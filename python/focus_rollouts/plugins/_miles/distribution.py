@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 
 from ...named import Sets
 from .._samples import Sample
-from .._slime.distribution import recorded
 
 
 def mask(kept: Sets, response: NDArray[np.int32]) -> Sets:
@@ -21,7 +20,7 @@ def mask(kept: Sets, response: NDArray[np.int32]) -> Sets:
 
 def top(sample: Sample, width: int) -> dict[str, Any]:
     """Returns the fields for --rollout-top-logprobs-num. miles has the same fillers as focus."""
-    ids, logprobs = recorded(sample, width)
+    ids, logprobs = sample.recorded_top(width)
     # miles' loss takes the top ids for the whole mask. Its own rollout function raises in this case too.
     if sample.kept is not None and (largest := int(np.diff(sample.kept.offsets).max())) > width:
         raise ValueError(

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+import numpy as np
+
+from ..._rows import _top
 from ..._rows._replay import for_slime
 from .. import _releases
 from .._jobfile import JobFile
 from .._releases import Names
 from .._samples import Sample
-from . import distribution, rules, updates
+from . import rules, updates
 from .rounds import Rounds, close_all
 from .settings import follow
 from .trainer import Limits, Trainer
@@ -54,9 +57,13 @@ class Slime(Trainer):
 
     def distribution(self, sample: Sample, width: int) -> dict[str, Any]:
         if sample.kept is None:
-            return distribution.top(sample, width) if width else {}
-        logprobs = {"rollout_top_p_log_probs": distribution.of_mask(sample, sample.kept, width)} if width else {}
-        return for_slime(None, sample.kept) | logprobs
+            return _top.for_slime(sample.recorded_top(width)) if width else {}
+        fields = for_slime(None, sample.kept)
+        if not width:
+            return fields
+        if not sample.trained:  # A blank sequence has a mask with its one token.
+            return fields | {"rollout_top_p_log_probs": np.zeros(len(sample.kept.ids), np.float32)}
+        return fields | {"rollout_top_p_log_probs": _top.of_members(sample.recorded_top(width), sample.kept)}
 
     def missing(self, rollouts: Sequence[Sequence[Sample]]) -> list[int]:
         gpus = self.args.actor_num_nodes * self.args.actor_num_gpus_per_node
