@@ -300,8 +300,8 @@ class ArraysTest(MilesTest):
 
 class PicturesTest(sighted.SightedTest, MilesTest):
     def test_each_row_has_its_tensors_and_miles_takes_its_older_split(self):
-        # The order of the tasks decides the replies, and these must call for each image.
-        line = ['--multimodal-keys={"image": "shots"}', "--no-rollout-shuffle"]
+        # The temporary folder in a task changes its replies. With so many, some call for each image.
+        line = ['--multimodal-keys={"image": "shots"}', "--no-rollout-shuffle", "--n-samples-per-prompt=12"]
         args = self.arguments([], f"--hf-checkpoint={sighted.model()}", *line)
         tasks = [
             {

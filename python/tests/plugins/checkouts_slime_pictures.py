@@ -15,7 +15,8 @@ from slime_servers import Engine
 class SlimePicturesTest(sighted.SightedTest, SlimeRoundTest):
     def test_each_row_has_its_tensors(self):
         args = self.flags(server=self.enterContext(Engine(self.url)).url)
-        args.hf_checkpoint, args.multimodal_keys, args.n_samples_per_prompt = sighted.model(), {"image": "shots"}, 8
+        # The temporary folder in a task changes its replies. With so many, some call for each image.
+        args.hf_checkpoint, args.multimodal_keys, args.n_samples_per_prompt = sighted.model(), {"image": "shots"}, 16
         tasks = [
             {"text": f"<image>{QUESTION}", "shots": [str(self.dir / f"{n}.png")], "metadata": {"data_source": source}}
             for n, source in [(0, "any"), (0, "broken"), (1, "any")]
