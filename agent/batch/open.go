@@ -102,7 +102,7 @@ func (j Job) validate() error {
 		}
 	}
 	refuse(j.Agent.Policy == nil, "Agent.Policy: is missing; tinylm.NewPolicy and server.Open make one")
-	scoresItself := slices.ContainsFunc(j.Rewards, func(r reward.Reward) bool { return !r.ReadsEnv || r.Name != reward.Env().Name })
+	scoresItself := slices.ContainsFunc(j.Rewards, func(r reward.Reward) bool { return !r.IsOutcome })
 	refuse(j.Agent.Env == nil && !scoresItself, "Agent.Env: is missing; give an environment, or Rewards that score single replies")
 	refuse(j.Count < 0, "Count: is less than 0")
 	refuse(j.Concurrency < 0, "Concurrency: is less than 0")

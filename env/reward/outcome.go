@@ -16,6 +16,7 @@ func Env() Reward {
 		return out
 	}}
 	r.ReadsEnv = true
+	r.IsOutcome = true
 	r.NoMistakeTurn = true
 	return r
 }

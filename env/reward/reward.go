@@ -63,6 +63,9 @@ type Reward struct {
 	// ReadsEnv says that Score reads the reward of the environment, or the state that it comes from. If no reward of
 	// a job says so, the job warns that the reward of its environment does not count.
 	ReadsEnv bool
+	// IsOutcome says that Score only passes on the reward of the environment, as [Env] does. It then needs no value for
+	// a rollout that the environment has dropped, or that a limit has ended and another reward has scored.
+	IsOutcome bool
 	// ReadsColumn reports whether Score reads a column of the rows, as in env.Abilities. It can be nil.
 	ReadsColumn func(ctx context.Context, column string) (bool, error)
 	// TakesEpisode says that Score reads [Sample].End.

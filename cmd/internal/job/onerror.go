@@ -60,7 +60,6 @@ func (s *Source) readEnvOnError() {
 // unless it has its own.
 func (s *Source) withOnError(r Reward, section config.Section) Reward {
 	r.Section = cmp.Or(section.Path(), "reward")
-	r.IsOutcome = s.Plan.isOutcome(section)
 	if r.IsOutcome {
 		r.OnError = cmp.Or(r.OnError, s.EnvOnError)
 	}

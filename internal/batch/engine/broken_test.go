@@ -82,6 +82,7 @@ func TestWhatDoesNotStopTheJob(t *testing.T) {
 		two      = tree{won, won}
 		ofScript = func(j *job) { j.source.Rewards[0].OfScript = true }
 		drops    = func(j *job) { j.source.EnvDrops = true }
+		passesOn = func(j *job) { j.source.Rewards = []engine.Reward{{Reward: reward.Env(), Weight: 1}} }
 		observes = func(j *job) { j.source.Rewards[1].Uncounted = true }
 		builtIn  = reward.Score{Failure: scoring.OfBuiltIn(blame.Failure(blame.Refused, reward.CauseNotANumber, errBug))}
 		noReward = rows{"4: +0", "none: no credit"}
@@ -96,6 +97,7 @@ func TestWhatDoesNotStopTheJob(t *testing.T) {
 		{"zero in a group of one", tree{won}, settings{scores(1, noScore), groupsOfOne, onErrorZero}, rows{"0: +0"}},
 		{"zero for a search that reads rewards", two, settings{inTurn(value(4), noScore), searchReadsRewards, onErrorZero}, zero},
 		{"the environment drops a rollout", tree{root(end(4)), root(unscored)}, settings{usersEnv(""), drops}, noReward},
+		{"the reward env passes on such a drop", tree{root(end(4)), root(unscored)}, settings{passesOn, drops}, noReward},
 		{"skip for step", tree{root(end(4)), stepRaises}, settings{usersEnv(scoring.OnErrorSkip)}, noReward},
 		{"zero for step", tree{root(end(4)), stepRaises}, settings{usersEnv(scoring.OnErrorZero)}, zero},
 		{"zero for the environment's None", tree{root(end(4)), root(unscored)}, settings{usersEnv(scoring.OnErrorZero)}, zero},

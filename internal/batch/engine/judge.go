@@ -30,8 +30,6 @@ type Reward struct {
 	// OnError says what a rollout gets if the reward breaks: 0 with [scoring.OnErrorZero], and no reward with
 	// [scoring.OnErrorSkip]. If it is empty, the job stops with a [BrokenError], which names Section.
 	OnError, Section string
-	// IsOutcome says that the reward passes on that of the environment.
-	IsOutcome bool
 	// Text chooses the text that the reward reads: [TextAnswer], [TextReply], [TextPromptAndReply], or
 	// empty for its default.
 	Text string
