@@ -36,21 +36,16 @@ class SearchKeysGate(TypedDict, total=False):
 
 class SearchKeysProposal(TypedDict, total=False):
     min_p: float
-    """Leaves out tokens that are less likely than this number times the probability of the most likely token.
-    Default 0: all tokens."""
+    """`min_p` must be 0 here, because a trainer needs a probability for every token. Default 0: all tokens."""
     name: _forms.Text
     """Name of these sampling parameters. It is recorded with each edge. The name anchor means the sampling
     parameters of the run. Required."""
     temperature: float | None
-    """Temperature from 0 to 2. With 0 the model always takes the most likely token. Default 1."""
+    """Temperature from 0.01 to 2. Each entry needs it, except anchor. Default: that of the run."""
     top_k: int
-    """Samples only from this many of the most likely tokens. Default 0: all tokens."""
-    top_logprobs: int
-    """Records so many of the most likely tokens of each draw, in the arrays top_ids and top_logprobs. Score
-    centering needs them. With a temperature other than 1, top-p, top-k or min-p, vLLM needs --logprobs-mode
-    processed_logprobs. With top-p or min-p, SGLang needs top_k. Default 0: none."""
+    """`top_k` must be 0 here, because a trainer needs a probability for every token. Default 0: all tokens."""
     top_p: float | None
-    """Samples only from the most likely tokens whose probabilities add up to this number. Default 1: all tokens."""
+    """Refused here, because a trainer needs a probability for every token. Default: all tokens."""
     weight: float | None
     """Says how often these sampling parameters are drawn, compared with the others of the list. Default 1."""
 
