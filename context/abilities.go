@@ -73,7 +73,7 @@ type Abilities struct {
 	// look for it in a long log.
 	RecordsNewTurns bool
 	// ShouldPlan reports whether to call Plan now. Plan chooses a fold before it is due, so that its notes are written
-	// in the background. Each needs the other, and MaxNotesTokens.
+	// in the background. Each needs the other, MaxNotesTokens and Planner.
 	ShouldPlan func(rs rollout.State, p policy.Prompt, a Agent) bool
 	Plan       func(ctx context.Context, c Compaction) (Plan, error)
 	// Planner is the manager that has set Plan, which needs it. A plan does not pass the Compact of a wrapper, so the

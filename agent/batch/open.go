@@ -72,7 +72,9 @@ func (j Job) open(ctx context.Context) (*run, error) {
 		return nil, err
 	}
 	if err := r.parts.Validate(); err != nil {
-		return nil, rewordedError{err, wording.WithFieldsOf(err.Error(), j.Search, j.Credit.Method, j.Credit.Options)}
+		return nil, wiring.Reworded(err, func(text string) string {
+			return wording.WithFieldsOf(text, j.Search, j.Credit.Method, j.Credit.Options)
+		})
 	}
 	for _, step := range []func(context.Context) error{r.openWarnings, r.chooseAlgorithm, r.openEnv, r.openPolicy, r.openTasks, r.openPlayer, r.readBack, r.trySearch} {
 		if err := step(ctx); err != nil {

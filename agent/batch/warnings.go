@@ -57,19 +57,7 @@ func forUser(ctx context.Context, text string) string {
 	return wording.Go.Say(secret.Of(ctx).Scrub(text))
 }
 
-// rewordedError is an error with another text.
-type rewordedError struct {
-	error
-	text string
-}
-
-func (e rewordedError) Error() string { return e.text }
-func (e rewordedError) Unwrap() error { return e.error }
-
 // errForUser is [forUser] for an error. Nil stays nil.
 func errForUser(ctx context.Context, err error) error {
-	if err == nil {
-		return nil
-	}
-	return rewordedError{err, forUser(ctx, err.Error())}
+	return wiring.Reworded(err, func(text string) string { return forUser(ctx, text) })
 }

@@ -4,7 +4,8 @@ Functions that pass a reward are for trainers that compute advantages themselves
 rollouts that share tokens, so these functions refuse the sequences of a tree. Most of these trainers also count the rollouts
 of a group: give them `filled(group, size)`. `prime_rl` and `tinker` take the sequences that are `trainable`.
 
-The functions for verl, SkyRL and slime pass on the images and top logprobs of a sequence. The others refuse a sequence with images.
+The functions for verl, SkyRL and slime pass on the images and top logprobs of a sequence. The others refuse a sequence with images,
+and leave out top logprobs.
 
 `trl` and `skyrl` also take a batch or its groups, and all take the `views()` of these. They make lists only of what the trainer gets.
 """

@@ -95,7 +95,7 @@ func (a Algorithm) BiasWarning(risks map[tally.Risk]int) string {
 	case risks[tally.RiskNotes] > 0:
 		cause = "notes are trained that were sampled with other parameters than the job's"
 		advice = "remove `sampling` from the context manager"
-	case risks[tally.RiskGraded] > 0 && trainsOnlyRoots(s):
+	case risks[tally.RiskGraded] > 0 && trainsNoBranches(s):
 		cause = "the size of a group depends on its rewards, which have more than two values"
 		advice = "use groups of a fixed size, without `pilot` and `until_spread` in `search`"
 	default:
@@ -116,8 +116,8 @@ func (a Algorithm) countsRollouts() bool {
 	return a.Weighting == credit.LeafMean || a.Can.CountsRollouts
 }
 
-// trainsOnlyRoots reports whether a search strategy trains only rollouts that begin at the root. The branches of such a
+// trainsNoBranches reports whether a search strategy trains only rollouts that begin at the root. The branches of such a
 // strategy, if it has any, are probes.
-func trainsOnlyRoots(s search.Strategy) bool {
+func trainsNoBranches(s search.Strategy) bool {
 	return convert.RootWeight(s) == credit.FirstRollouts && !s.Rewinds()
 }

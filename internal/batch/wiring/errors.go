@@ -16,16 +16,21 @@ func Under(part string, err error) error {
 
 // Scrubbed returns an error whose text hides secrets as the command line does, since callers print errors. Nil stays nil.
 func Scrubbed(err error, secrets *secret.Set) error {
+	return Reworded(err, secrets.Scrub)
+}
+
+// Reworded returns an error whose text has passed through reword. Nil stays nil.
+func Reworded(err error, reword func(string) string) error {
 	if err == nil {
 		return nil
 	}
-	return scrubbedError{err, secrets}
+	return rewordedError{err, reword(err.Error())}
 }
 
-type scrubbedError struct {
+type rewordedError struct {
 	error
-	secrets *secret.Set
+	text string
 }
 
-func (e scrubbedError) Error() string { return e.secrets.Scrub(e.error.Error()) }
-func (e scrubbedError) Unwrap() error { return e.error }
+func (e rewordedError) Error() string { return e.text }
+func (e rewordedError) Unwrap() error { return e.error }

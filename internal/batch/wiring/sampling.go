@@ -74,6 +74,9 @@ func CheckArrays(ctx context.Context, can policy.Abilities, sp rollout.SamplingP
 // CheckFoldSampling refuses a policy that cannot return the agent's top logprobs for a fold with sampling parameters of
 // its own.
 func CheckFoldSampling(ctx context.Context, can policy.Abilities, a agent.Config) error {
+	if a.Sampling.TopLogprobs == 0 {
+		return nil
+	}
 	for _, member := range contexts.Members(a.Context) {
 		var own *rollout.SamplingParams
 		switch options := contexts.AbilitiesOf(member.Manager).Options.(type) {
@@ -82,7 +85,7 @@ func CheckFoldSampling(ctx context.Context, can policy.Abilities, a agent.Config
 		case contexts.PrefixSummaryConfig:
 			own = options.Sampling
 		}
-		if own == nil || a.Sampling.TopLogprobs == 0 {
+		if own == nil {
 			continue
 		}
 		sp := Sampling(*own)

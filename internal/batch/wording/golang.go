@@ -13,7 +13,11 @@ import (
 	"focus/internal/text/lazyregexp"
 )
 
-const quoted = `"(?:[^"\\\n]|\\.)*"`
+const (
+	quoted = `"(?:[^"\\\n]|\\.)*"`
+	// foreign matches a word that is the user's or a server's, such as runs/top_p-0.9 or top_k=0.
+	foreign = `[\w.]*[/=-][\w./=-]*`
+)
 
 var (
 	ruleOfWarning = lazyregexp.New("`warnings: \\{([a-z-]+): (?:ignore|show)\\}`")
@@ -23,7 +27,8 @@ var (
 	keyOfPart = lazyregexp.New(quoted + `|(?m:^(?:search: |credit: )?[a-z_]+)|\b[a-z]+(?:_[a-z]+)+\b`)
 )
 
-// dictionary has the Go for each text that pattern matches, apart from quotes and the settings that have a name in them.
+// dictionary has the Go for each text that pattern matches, apart from quotes, foreign words and the settings
+// that have a name in them.
 type dictionary struct {
 	pattern *regexp.Regexp
 	inGo    map[string]string
@@ -37,7 +42,7 @@ var goDictionary = sync.OnceValue(func() dictionary {
 	for _, key := range withoutField {
 		inGo[key] = key + " in cmd.Job.Keys"
 	}
-	patterns := []string{quoted, ruleOfWarning.String(), namedParser.String()}
+	patterns := []string{quoted, foreign, ruleOfWarning.String(), namedParser.String()}
 	for subject := range subjects {
 		patterns = append(patterns, "(?m:^"+regexp.QuoteMeta(subject)+")")
 	}

@@ -11,14 +11,13 @@ const (
 )
 
 // Say returns a text with the keys of a job file in this language. For Python, the text must not quote the model or an
-// error. For Go, it can be a whole error: only known keys change, and nothing between double quotes.
+// error. For Go, it can be a whole error: only known keys change, and nothing in a path or between double quotes.
 func (l Language) Say(text string) string {
 	switch l {
 	case Python:
 		return inPython(text)
 	case Go:
 		return inGo(text)
-	case JobFile:
 	}
 	return text
 }

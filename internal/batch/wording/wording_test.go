@@ -48,6 +48,7 @@ func TestGoLeavesQuotesAndOtherNamesAlone(t *testing.T) {
 	for _, text := range []string{
 		`The reply was "raise \"it\" by agent.max_steps"`,
 		"The reply was \"`warnings: {task-lost: ignore}`\"",
+		"reuse runs/top_p-0.9, top_k-5 and /data/policy.model: the server refuses min_p=2",
 		"focus/agent/agent.go:12, run.json, myagent.max_steps, env.texture",
 	} {
 		assert.Equal(t, text, Go.Say(text))

@@ -101,7 +101,7 @@ class Sample:
         """Returns `top`, for a loss that needs so many top logprobs. A blank sequence gets -1 and minus infinity."""
         top = self.top or _top.unsampled(len(self.response), width)
         if not top.covers(self.mask):
-            raise ValueError("a trained token lacks the top logprobs that score centering needs: no fold may be greedy")
+            raise ValueError("a trained token lacks the top logprobs that score centering needs")
         return top
 
     def listed_mask(self) -> list[int]:

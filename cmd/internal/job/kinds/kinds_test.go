@@ -59,8 +59,7 @@ func TestWhichRewardsLookForAnAnswer(t *testing.T) {
 }
 
 // A job with `search: rewind` is refused at its start if its environment is among these, and no reward can name a turn.
-// The servers of mcp, openenv
-// and nemogym can name a turn, so they must not be.
+// The servers of mcp, openenv and nemogym can name a turn, so they must not be.
 func TestWhichKindsNeverNameTheTurnOfAMistake(t *testing.T) {
 	silent := func(kinds config.Kinds, names []string) []string {
 		return slices.DeleteFunc(names, func(name string) bool {
