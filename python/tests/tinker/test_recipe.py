@@ -16,6 +16,8 @@ from small_server import SmallServer
 STEPS, GROUPS = 3, 2
 # The rollouts of each group differ in their rewards, so each task has a gradient.
 REWARD = "import random\n\ndef score(response):\n    return random.random()\n"
+# The server computes in numpy. Four steps have room for a fold and a turn after it.
+SMALL = ["--set", "search.size=2", "--set", "agent.max_steps=4"]
 SCORED = "reward=[score.py, {kind: env, weight: 0}]"
 
 
@@ -31,7 +33,7 @@ class RecipeTest(unittest.TestCase):
     def train(self, crash, *flags):
         """Returns what the recipe has printed."""
         command = [sys.executable, crashing.__file__, self.notes, crash, "tinker/train.py", self.server.folder]
-        command += ["--groups", str(GROUPS), "--eval-tasks", "1", *flags]
+        command += ["--groups", str(GROUPS), "--eval-tasks", "1", *SMALL, *flags]
         environment = os.environ | guard.environment(self.server.url)
         if "--skyrl" in flags:
             environment["PYTHONPATH"] = os.environ["FOCUS_TINKER_FOR_SKYRL"] + os.pathsep + os.environ["PYTHONPATH"]
