@@ -1,6 +1,6 @@
-"""Russian roulette: a rollout that looks lost goes on only by chance, and then counts for those that were stopped.
+"""Russian roulette: rollouts that look lost are stopped at random, and the survivors count for the stopped ones.
 
-The gradient is true whatever `lost` says. A wrong guess only adds noise.
+The gradient is unbiased whatever `lost` says. A wrong guess only adds noise.
 """
 
 from collections.abc import Callable
@@ -19,5 +19,5 @@ async def search(t: Tree, size: int = 8, chance: float = 0.1, lost: Callable[[No
         ends = [path[-1] for path in await t.expand(hopeful, steps=1) if not path[-1].done]
         doubtful += [node for node in ends if lost(node)]
         hopeful = [node for node in ends if node not in doubtful]
-    # A survivor plays to its end. A lot at each of its turns would multiply its weight again and again.
+    # A survivor plays to its end. If each of its turns could stop it, its weight would be multiplied again and again.
     await t.expand(doubtful, chance=chance)

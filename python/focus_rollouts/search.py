@@ -25,7 +25,7 @@ __all__ = ["Node", "Shared", "Tree"]
 
 
 class Node:
-    """The state of a rollout after a turn, a segment or a fold. Nodes can be keys of a dict, and sort by age."""
+    """A point in a tree: a rollout after a turn, a segment or a fold. Nodes can be keys of a dict, and sort by age."""
 
     id: int
     """The number of the node in the files of the run. The root is 0."""
@@ -48,7 +48,7 @@ class Node:
     failed: bool
     """Says that it has ended without a reward, as when its environment broke."""
     stopped: bool
-    """Says that the lot of `chance` has ended it. It then has only the rewards of its turns so far."""
+    """Says that `expand` with `chance` has stopped the rollout at random. It then has only the rewards of its turns so far."""
     reward: float | None
     """The reward of the rollout, or None before its end. If it has failed, this is a NaN with which nothing can be computed."""
     value: float | None
@@ -100,12 +100,12 @@ class Tree(ABC):
         If the budget is too small for the call, the search ends there.
 
         nodes: The nodes to continue. List a node several times to get several branches. The path of a finished node has just that node.
-        steps: Ends each path after this many replies or segments. If the context is then full, the path also has the fold that follows. With 0, a path goes to the end of its rollout.
+        steps: Ends each path after this many turns or segments. If the context is then full, the path also has the fold that follows. With 0, a path goes to the end of its rollout.
         train: With False, the rollouts only estimate the value of their node, and are not trained. Their paths have only their last node.
         apart: With True, the new branches of a node are compared only with each other.
         begin: A text with which the next reply begins, or the open one goes on. It is not trained.
         say: Messages that come before the next reply. They are not trained. Only branches with the same `begin` and `say` are compared.
-        chance: Each branch goes on only with this chance, from 0.001 to 1. A lot stops the others, whose path has one node that is `stopped`. A survivor counts 1/chance times, so the gradient stays true.
+        chance: The probability with which each branch goes on, from 0.001 to 1. The other branches are stopped at random, and their path has one node that is `stopped`. A branch that goes on is a survivor. It counts 1/chance times, so the gradient stays unbiased.
         """
 
     def ask(
@@ -125,7 +125,7 @@ class Tree(ABC):
         max_tokens: The limit of the reply. Default: with `tools`, all the room in the context. Otherwise 2,048 after the reasoning, or a quarter of the context length if that is less.
         begin: A text with which the reply begins.
         tools: Your own functions, which the policy may call.
-        steps: How many replies may call tools, 100 by default. Then the policy must answer in words.
+        steps: In how many turns the policy may call tools, 100 by default. Then the policy must answer in words.
         stop: A text, or several. The reply ends after the first that it has.
         """
         raise NotImplementedError
