@@ -61,11 +61,11 @@ type Config struct {
 	// limits the chunk; see [contexts.Segments].
 	//
 	// In a job file:
-	// MaxTokens is the maximum number of tokens of one reply. Default: all the room in its context. Where each chunk of
-	// `context: segments` counts as a turn, the key limits the chunk.
+	// MaxTokens is the maximum number of tokens of one reply. Default: all the room in its context. If `context: segments`
+	// counts each segment as a turn, this key limits one segment instead.
 	MaxTokens int `key:"max_tokens" negative:"refuse"`
 	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
-	// only a chunk of it. Default: no limit.
+	// only one segment of it. Default: no limit.
 	MaxReplyTokens int `key:"max_reply_tokens,omitempty" negative:"refuse"`
 	// MaxRepeatedTokens cuts a reply once this many ids in a row repeat one pattern at least four times; 0 is no limit.
 	//
@@ -92,10 +92,10 @@ type Config struct {
 	// and no FinalInstruction.
 	//
 	// In a job file:
-	// FinalAnswer gives the model one more turn to answer after the last of its
-	// `agent.max_steps`. Default: the context manager decides, but `env: terminal`, or an environment whose `step` reads the
-	// replies, gets no such turn unless `agent.final_instruction` is set. Neither does a Python class with tools, if nothing
-	// in the job can read the answer.
+	// FinalAnswer gives the model one more turn to answer after it has used all turns of `agent.max_steps`. Unless this
+	// key or `agent.final_instruction` is set, three environments get no such turn: `env: terminal`, one whose method `step`
+	// reads the replies, and a Python class with tools if nothing in the job can read the answer. Default: the context
+	// manager decides.
 	FinalAnswer *bool `key:"final_answer"`
 	// FinalInstruction is the user message that asks for the final answer when no turns are left. Default: a short
 	// request to answer now.

@@ -16,7 +16,7 @@ import (
 // environment. It is also a step, except in a game of several moves; see [focus/env.Abilities].Moves.
 type Segments struct {
 	AppendOnly
-	// Tokens is the maximum number of tokens of one chunk. Required, at least 1.
+	// Tokens is the maximum number of tokens of one segment. Required, at least 1.
 	Tokens int `yaml:"tokens"`
 	// stop is a pointer, so that values of Segments can be compared.
 	stop *[]string

@@ -48,9 +48,9 @@ type EnvConfig struct {
 	// a kill.
 	PlayOnce *bool `yaml:"play_once" default:"true"`
 	// Branching says how a tree search continues a rollout more than once. With `copy` it uses
-	// copy.deepcopy; with `replay` it runs the actions again in a new object. Default: what the attribute
-	// `branching` of the class says, and `copy` if it has a method `__deepcopy__`. Otherwise focus copies as long as
-	// the code changes no file or global container, and uses no process or socket.
+	// copy.deepcopy; with `replay` it runs the actions again in a new object. If neither this key nor the class
+	// chooses, focus copies as long as the code changes no file or global container, and uses no process or socket.
+	// Default: the attribute `branching` of the class, or `copy` if the class has a method `__deepcopy__`.
 	Branching string `yaml:"branching" resume:"free"`
 	// Ignore is a regular expression for text that may differ when the same actions are replayed, such as
 	// paths and times. A branch fails if other text differs. Default: no text.

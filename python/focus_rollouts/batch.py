@@ -30,8 +30,10 @@ class Batch(Sequence[Group]):
     """A sequence of groups, as `Job.batch` and `Job.play` return it. Each `Group` is a list of `Row`.
 
     A batch takes about 22 bytes for each token, and eight times as much once you read its rows. `pack`, `gae`, the converters,
-    `views` and `arrays` read no row. Nor does `table`. In a row, the column `info` has the whole task. In a view or a table it
-    only refers to large columns, such as a document, and the function `info` gives them.
+    `views`, `arrays` and `table` read no rows, so they save that memory.
+
+    In a row, the column `info` has the whole task. In a view or a table, it has only a reference to each large column,
+    such as a document. The function `info` gives the values of these references.
 
     stream: The Arrow IPC stream that the job has sent.
     metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.

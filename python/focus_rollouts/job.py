@@ -261,7 +261,7 @@ class Job:
         rows: Dicts with the same columns as a file of tasks, or any other rows that `tasks=` takes. An image can also be a PIL image or bytes.
         source: In a mixture, the name of the source whose environment and reward the rows get.
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
-        across_updates: Lets pauses and updates happen while the groups are generated. Their replies go on with the new weights. Such a call is no step of the run: report its groups with `record_step`.
+        across_updates: Lets pauses and updates happen while the groups are generated. Their replies go on with the new weights. The run does not count such a call as a batch, so report its groups with `record_step`.
         """
         with self._rows(rows) as given:
             body: _messages.PlayRequest = {**given, "source": source}
@@ -282,12 +282,12 @@ class Job:
         failed: Reported = (),
         version: int | None = None,
     ) -> dict[str, float]:
-        """Records one step of your asynchronous loop for `/metrics` and the viewer, and returns its metrics.
+        """Records one batch of your asynchronous loop for `/metrics` and the viewer, and returns its metrics.
 
         Call it before you update the weights. It takes what `play` has returned across updates: batches, groups or their `figures`.
 
-        trained: The groups of the step.
-        stale: The groups that you have dropped since the last step because they were too old.
+        trained: The groups of the batch.
+        stale: The groups that you have dropped since the last batch because they were too old.
         filtered: Those that you have dropped for their equal rewards.
         failed: Those that had nothing to train on.
         version: The number of the present weights, if versions are numbers. Staleness is then a difference of versions, which also holds for groups of an earlier job. By default, it counts this job's updates.

@@ -128,7 +128,7 @@ def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], li
 def slime_gae(args: Any, rollout_data: dict[str, Any]) -> None:
     """Applies the rules of `gae` with λ = `--lambd`, for slime's `--custom-advantage-function-path`.
 
-    slime's own GAE counts observations as steps. Use it together with `slime_advantages`.
+    slime's own GAE also runs over the tokens of observations. Use this function together with `slime_advantages`.
 
     args, rollout_data: What slime passes to that function.
     """

@@ -21,7 +21,7 @@ var (
 		"A parameter of a reward can mean two things, such as a column and a part of the rollout.",
 		"Write the parameter or the key that the warning names.")
 	RewardForm = define("reward-form",
-		"A reward gets messages and gives one value to a whole group, but it gives other values for texts.",
+		"A reward gets its completions as messages, and gives all rollouts of a group the same value. It gives other values if it gets texts, so it was probably written for texts.",
 		"Write the type hint that the message names.").stops()
 	RewardParameter = define("reward-parameter",
 		"A reward does not get the correct answer of a row.",
@@ -57,10 +57,10 @@ var (
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
 		"Set `env.convention`, or change the class as the warning says.")
 	ValueUnreadable = define("value-unreadable",
-		"A tool or `step` has returned only values that the model cannot read, such as an object without `__str__`. Or a flag such as `\"won\"` comes from a function that has never given a false one.",
+		"A tool or `step` has returned only values that the model cannot read, such as an object without `__str__`. Or a function has returned an end flag such as `\"won\"`, which counts as true, and has never returned a false one.",
 		"Return a text or data, and a boolean as a flag. If only the model's own arguments cause such values, write `warnings: {value-unreadable: show}`. It then reads the name of the type.").stops()
 	RewardsAdded = define("rewards-added",
-		"Both `step` and `get_reward` of a class give rewards. If `get_reward` returns the sum of the steps, adding both would count it twice.",
+		"Both `step` and `get_reward` of a class give rewards. If `get_reward` returns the sum of the rewards of the turns, adding both would count each reward twice.",
 		"To add both, write `add_get_reward = True` in the class, or `False` to count only those of `step`.").stops()
 	EnvRewardUnused = define("env-reward-unused",
 		"The environment gives a reward, and the job's `reward` would replace it. With a length penalty alone, a short wrong answer would win.",
@@ -138,7 +138,7 @@ var (
 		"The program has several agents, and a reward may have read or scored the wrong one.",
 		"Name the agents as `focus help programs` says.")
 	ProgramDeadline = define("program-deadline",
-		"The program gave up a slow request, and asked something else when it was played again. That favours short replies.",
+		"The agent program stopped waiting for a slow reply. When focus started it again, it sent other requests, so it never got that reply. A training would then favour short replies.",
 		"Let the program wait for each reply, or send the same requests in each play.").stops()
 	RequestRefused = define("request-refused",
 		"focus refused a request of the agent program, so its rollout has no reward.",
@@ -147,6 +147,6 @@ var (
 		"The output of the program has a secret, so rewards get a mask in its place.",
 		"Do not print secrets.")
 	SecretInAnswer = define("secret-in-answer",
-		"The program's answer has a secret that the task has too. Rewards would get a mask in place of a right answer.",
+		"The program's answer contains the text of a secret, and so does the task. focus masks secrets, so rewards would get a mask in place of a right answer.",
 		"Use a longer secret, or give a value that is no secret another name in `player.variables`.").stops()
 )

@@ -51,8 +51,8 @@ var (
 		"A limit truncated a reply in more than a tenth of the rollouts.",
 		"Raise the limit that the warning names. Without `agent.max_tokens`, a reply may use all the room in its context. `credit.overlong` says how these rollouts are trained.")
 	LimitReached = define("limit-reached",
-		"A limit ended more than a tenth of the rollouts or of the sub-agents, or nested questions reached their limit. Truncated replies, folds and time limits have their own warnings. A limit of steps that you have set may end up to half of the rollouts. It may end all if it is 1, or if most rollouts that reach it get a reward above 0 and no fold has used a step.",
-		"Change what the warning names. With `context.no_step`, folds use no steps. A lower `env.limits.result_bytes` also keeps a context from filling. If the rollouts are meant to end there, ignore this warning.")
+		"A limit ended more than a tenth of the rollouts or of the sub-agents, or nested questions reached their limit. Truncated replies, folds and time limits have their own warnings. If you have set `agent.max_steps` yourself, that limit of turns may end up to half of the rollouts without this warning. It may even end all of them in two cases: the limit is 1, or most rollouts that reach it get a reward above 0 while no fold has used a turn.",
+		"Change what the warning names. With `context.no_step`, a fold does not count as a turn. A lower `env.limits.result_bytes` also keeps a context from filling. If the rollouts are meant to end there, ignore this warning.")
 	FoldBad = define("fold-bad",
 		"In more than a tenth of the folds, the notes are empty, are a tool call, only repeat the request, are a refusal or were rejected. Or such notes ended more than a tenth of the rollouts.",
 		"Read the notes of a rollout, which `focus inspect` and `focus doctor JOB` print, and change `context` as the warning says. Unless `agent.max_fold_failures` ends it, a rollout goes on unfolded after unusable notes while its context has room.")
@@ -60,7 +60,7 @@ var (
 		"A context manager has returned a conversation that has no phrase of the task's user messages.",
 		"Begin the new messages with `c.seed`, or `Compaction.Seed` in Go. If the model should go on without the task, write `warnings: {task-lost: ignore}`.").stops()
 	FoldCut = define("fold-cut",
-		"A limit ended more than a tenth of the rollouts at a fold. It truncated the notes, or what stays after the fold fills the model's window.",
+		"A limit ended more than a tenth of the rollouts at a fold. Either the limit truncated the notes, or the messages that stay after the fold fill the model's context.",
 		"Change the setting that the warning names. Notes are truncated by `max_reply_tokens` in `context`, by `max_tokens` of `c.ask`, or by `agent.max_rollout_tokens`. A shorter request for notes, or a model with a larger window, can help too. `credit.overlong` says how these rollouts are trained.")
 	RowsRepeat = define("rows-repeat",
 		"The history is rewritten so often that at least two thirds of all tokens repeat the previous training sequence. In an average rollout, these are over 4,096 tokens. A trainer without packing computes them all.",
@@ -102,7 +102,7 @@ var (
 		"In many groups, the rewards differ far less than in others, as if only by a length penalty. `grpo` makes a full advantage of each difference, so a training can make a better move rarer.",
 		"Use `credit: rloo`. Its advantages are smaller, so a KL term weighs more. If you reproduce a paper, or do not train on this run, ignore this warning.")
 	TreeWasteful = define("tree-wasteful",
-		"By their weights, the rollouts of the trees count as less than a third of their number. Or more than a quarter of the sampled tokens are never compared with others.",
+		"The weights of the rollouts are so uneven that the trees are worth less than a third as many rollouts of equal weight. Or more than a quarter of the sampled tokens are never compared with those of another branch.",
 		"Begin with several rollouts, fork each of them once, and finish them within `search.budget`. If you mean to train only the turns after a fork, ignore this warning.")
 	TreeSize = define("tree-size",
 		"No tree had as many trained rollouts as its search has planned. All weights are then too large or too small by one factor.",

@@ -151,8 +151,8 @@ class Compaction(_Subscriptable, ABC):
     def again(self) -> None:
         """Asks for another call of `compact` before the next reply, whatever the trigger says.
 
-        Each call is a fold of its own, and a search can fork after it. Together they cost at most one step. More than
-        10,000 calls before one reply are an error.
+        Each call is a fold of its own, and a search can fork after it. Together, the calls use at most one turn
+        of `agent.max_steps`. More than 10,000 calls before one reply are an error.
         """
         raise NotImplementedError  # not abstract, so that a user's stand-in for tests needs none
 
@@ -180,14 +180,14 @@ class Compaction(_Subscriptable, ABC):
         model: The name of one of the job's `context.models`, which answers in place of the policy.
         begin: A text with which the reply begins. It is not trained.
         tools: The tools that the policy may call. True stands for all tools of the task. A list can have True, names of the task's tools, and your own functions.
-        steps: How many replies may call tools, 100 by default. Then the policy must answer in words.
+        steps: The number of turns in which the policy may call tools, 100 by default. After them, it must answer in words.
         stop: A text, or several. The reply ends after the first that it has.
         """
 
     def score(
         self, messages: Sequence[Message], reply: str | Message, top: int = 0, *, begin: str = "", tools: bool = True
     ) -> Coroutine[Any, Any, Score]:
-        """Returns the policy's logprobs of a reply after `messages`. It adds no turn, and costs no step. Await it.
+        """Returns the policy's logprobs of a reply after `messages`. It adds no turn to the rollout. Await it.
 
         reply: A text, or an unchanged reply of the model in `c.messages`, which is scored by all tokens that it has there.
         top: How many of the most likely tokens to return for each place.

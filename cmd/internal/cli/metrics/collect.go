@@ -146,7 +146,7 @@ func dropped(reason string, groups int, send progress.Send) {
 
 func bound(b tally.Bound, send progress.Send) {
 	if b.By != "" {
-		send(gauge, "bound_ratio", "Share of the time in which this part kept the run, or the last step, from being faster.", b.Share, "by", b.By)
+		send(gauge, "bound_ratio", "Share of the time in which this part kept the run, or the last batch, from being faster.", b.Share, "by", b.By)
 	}
 }
 
@@ -155,7 +155,7 @@ func steps(t training.Totals, send progress.Send) {
 	send(gauge, "weight_updates", "Updates of the weights in the whole training. A rollback lowers it.", float64(t.Updates))
 	// Only the trainer knows when a loop with record_step waits. A 0 would say that it never does.
 	if t.Waited > 0 {
-		send(counter, "trainer_wait_seconds_total", "Time that the trainer has waited for its batches. Steps of `record_step` are not measured.", t.Waited)
+		send(counter, "trainer_wait_seconds_total", "Time that the trainer has waited for its batches. The wait is not measured for batches that the trainer reports with `record_step`.", t.Waited)
 	}
 	dropped("stale", t.Dropped.Stale, send)
 	dropped("zero_spread", t.Dropped.ZeroSpread, send)
@@ -181,6 +181,6 @@ func (p *Process) staleness(groups map[int]int) prometheus.Metric {
 			}
 		}
 	}
-	desc := p.desc("group_staleness", "Weight updates between the start of a group and its step, for the groups that the trainer has taken.")
+	desc := p.desc("group_staleness", "Weight updates between the start of a group and the batch in which the trainer took it.")
 	return prometheus.MustNewConstHistogram(desc, count, sum, buckets)
 }

@@ -30,7 +30,7 @@ func registerContexts(r *job.Registry) {
 	job.Register(&r.Managers, job.Kind{Name: "append_only", Doc: "shows the whole conversation and never compacts it", KeepsMessages: true},
 		func(_ job.Deps, m contexts.AppendOnly) (contexts.Manager, error) { return m, nil })
 	job.Register(&r.Managers, job.Kind{
-		Name: "segments", Doc: "samples each reply in chunks, so that a search can branch within it",
+		Name: "segments", Doc: "samples each reply in parts, so that a search can branch within it",
 		KeepsMessages: true, CutsReplies: true,
 	}, withoutDeps(segmentsConfig.manager))
 	RegisterCompactor(r, "keep_recent", "keeps the first messages of the task and the last messages of the conversation", keepRecentConfig.manager)
@@ -152,11 +152,11 @@ type prefixSummaryConfig struct {
 // segmentsConfig is the configuration of segments.
 type segmentsConfig struct {
 	contexts.Segments `yaml:",inline"`
-	// Stop ends a chunk on the token that completes one of these texts. They also count in the
+	// Stop ends a segment on the token that completes one of these texts. They also count in the
 	// reasoning. Default: none.
 	Stop []string `yaml:"stop"`
-	// NoStep lets `agent.max_steps` and `agent.max_tokens` count whole replies, and not chunks. They always
-	// do with `stop`, tools, a named parser or other managers. Default false.
+	// NoStep lets `agent.max_steps` and `agent.max_tokens` count whole replies, and not segments. They count whole
+	// replies anyway if the job has `stop`, tools, a named parser or other managers. Default false.
 	NoStep bool `yaml:"no_step"`
 }
 
