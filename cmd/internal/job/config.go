@@ -114,7 +114,7 @@ type Run struct {
 	// Default 2. A negative number means never.
 	Retries int `yaml:"retries"`
 	// GiveUpAfter stops the job after this many failed rollouts in a row. If you do not set it, the failures must also
-	// come from at least four groups. Default: twice `run.concurrency`. If that key is not set, the default is 512, or
+	// come from at least four groups. Default: twice `run.concurrency`. Without `run.concurrency` it is 512, or
 	// twice the rollouts in flight if that is more. A negative number means never.
 	GiveUpAfter int `yaml:"give_up_after"`
 	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Default

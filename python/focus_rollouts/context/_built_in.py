@@ -59,7 +59,7 @@ class AppendOnly(BuiltIn):
 
 
 class Segments(AppendOnly):
-    """Samples each reply in chunks of at most `tokens`. `stop` and `no_step` are the keys of `context: segments`."""
+    """Samples each reply in segments of at most `tokens`. `stop` and `no_step` are the keys of `context: segments`."""
 
     _kind = "segments"
     final_answer = False
