@@ -83,7 +83,7 @@ func (p *pen) head(v *TreeView) {
 	}
 	text := fmt.Sprintf("%d rollouts, %d trained; %d scored", ends, trained, scored)
 	if scored > 0 {
-		text += ", mean reward " + short(sum/float64(scored))
+		text += ", mean reward " + figures.Reward(sum/float64(scored))
 	}
 	if scored > 0 && ends > scored {
 		text += fmt.Sprintf(", %d left out", ends-scored)
@@ -223,7 +223,7 @@ func (p *pen) ending(l *line, n *NodeView) {
 		if *n.Reward <= p.solvedAbove {
 			color = red
 		}
-		l.put(color, ", reward %s", short(*n.Reward))
+		l.put(color, ", reward %s", figures.Reward(*n.Reward))
 	}
 	if n.Invalid != "" {
 		l.put(yellow, ", not trained: %s", n.Invalid)
@@ -237,9 +237,6 @@ func counted(n int, what string) string {
 	}
 	return strconv.Itoa(n) + " " + what + "s"
 }
-
-// short formats a number with three digits. Adding 0 turns −0 into 0.
-func short(x float64) string { return strconv.FormatFloat(x+0, 'g', 3, 64) }
 
 // ANSI colours.
 const (
@@ -277,7 +274,7 @@ func (l *line) put(color, format string, args ...any) {
 // number writes a value if there is one.
 func (l *line) number(name string, v *float64) {
 	if v != nil {
-		l.put("", "  %s %s", name, short(*v))
+		l.put("", "  %s %s", name, figures.Reward(*v))
 	}
 }
 
@@ -290,7 +287,7 @@ func (l *line) span(name string, e edge, of func(*NodeView) []float32) {
 	if len(all) == 0 {
 		return
 	}
-	least, most := short(float64(slices.Min(all))), short(float64(slices.Max(all)))
+	least, most := figures.Short(float64(slices.Min(all))), figures.Short(float64(slices.Max(all)))
 	if least == most {
 		l.put("", "  %s %s", name, least)
 		return

@@ -111,7 +111,7 @@ func (n *NodeView) writeValue(l *line) {
 		return
 	}
 	l.number("V", n.Expected)
-	if n.Value != nil && short(*n.Value) != short(*n.Expected) {
-		l.put(dim, " (estimator: %s)", short(*n.Value))
+	if n.Value != nil && figures.Reward(*n.Value) != figures.Reward(*n.Expected) {
+		l.put(dim, " (estimator: %s)", figures.Reward(*n.Value))
 	}
 }

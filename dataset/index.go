@@ -149,6 +149,11 @@ type TreeEntry struct {
 	ZeroSpread               bool
 	Nodes                    int32
 	Tokens, ToolCalls, Folds int
+	// Turns counts the turns of the tree's rows, also those of folds.
+	Turns int32
+	// Content has hashes of the task's prompt, ground truth and columns, by which focus tells apart tasks with the same
+	// id. It is zero for a tree without rows.
+	Content [4]uint32
 	// Batch has its first node.
 	Batch int32
 	// GivenTurns is [Sample].GivenTurns. It is 0 for a tree without rows.
@@ -171,6 +176,9 @@ type MistakeTurns struct {
 	Turns int
 	// First is the index of the first rollout with the mistake.
 	First int32
+	// Holders has a pair for each turn and each rollout that has it: the number of the turn, from 0, and the index of
+	// the rollout. It is in the order of the rollouts.
+	Holders [][2]int32
 }
 
 // ServerTime is what a server did for a part.
@@ -214,6 +222,7 @@ func (r *Run) Index(p Pair) (*Part, error) {
 	b.finish(readNotes[unplayed](r, unplayedDir, p.Number))
 	b.addSeconds(readNotes[map[int32]rollout.Seconds](r, secondsDir, p.Number))
 	b.markSuccesses()
+	b.markPrograms()
 	b.keep()
 	return b.Part, nil
 }

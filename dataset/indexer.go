@@ -18,6 +18,9 @@ type indexer struct {
 	// tree is the current tree, and counted has its turns that were counted.
 	tree    rollout.TreeID
 	counted map[place]bool
+	// mistaken has those of these turns that have a mistake.
+	mistaken map[place]mistakeTurn
+	content  contentReader
 	// folds has the folds of that tree that were counted, and rows the rows of the current rollout so far.
 	folds map[foldPlace]bool
 	rows  []*Sample
@@ -104,12 +107,14 @@ func (b *indexer) sample(batch int, s *Sample) error {
 	if t.ID != b.tree {
 		b.tree = t.ID
 		b.counted, b.folds = map[place]bool{}, map[foldPlace]bool{}
+		b.mistaken = map[place]mistakeTurn{}
 	}
 	b.rows = append(b.rows, s)
 	if s.IsLastRow {
 		for _, err := range ErrorsOf(b.rows) {
 			e.addError(err)
 		}
+		b.content.read(t, b.rows)
 		b.countFolds(t, e)
 	}
 	for _, turn := range s.Info.Turns {
@@ -175,17 +180,14 @@ func (b *indexer) turn(t *TreeEntry, e *Entry, turn TurnInfo) {
 	}
 	m := mistakeOf(turn)
 	addName(&e.Mistakes, m.String())
-	if is := (place{turn.Node, turn.Turn}); !b.counted[is] {
+	is := place{turn.Node, turn.Turn}
+	if !b.counted[is] {
 		b.counted[is] = true
+		t.Turns++
 		t.ToolCalls += turn.ToolCalls
-		if m.Cause != "" {
-			at, ok := b.Mistakes[m]
-			if !ok {
-				at.First = int32(len(b.Rollouts) - 1)
-			}
-			at.Turns++
-			b.Mistakes[m] = at
-		}
+	}
+	if m.Cause != "" {
+		b.countMistake(m, is)
 	}
 }
 

@@ -221,10 +221,10 @@ func describe(s *Sample, k int) string {
 		}
 	}
 	if t.Reward != nil {
-		fmt.Fprintf(&b, ", reward %g", *t.Reward)
+		fmt.Fprintf(&b, ", reward %s", number(t.Reward))
 	}
 	if t.Outcome != nil {
-		fmt.Fprintf(&b, ", outcome %g", *t.Outcome)
+		fmt.Fprintf(&b, ", outcome %s", number(t.Outcome))
 	}
 	if t.Failure != nil {
 		fmt.Fprintf(&b, ", failed by %s", t.Failure.Cause)

@@ -30,6 +30,7 @@ type Query struct {
 //	source:math  draw:0                  the source in a mixture; how often the task was given out before
 //	version:7                            weights of this name sampled a token; * stands for any text
 //	call:refused  tool:search            a mistake whose name or reason has this text; a tool that was called
+//	mistake:tool_refused:search          a mistake with exactly this name; see Mistake.String
 //	valid:no  valid:yes                  whether all rows can be trained
 //	is:fold  is:failed  is:truncated     folded, failed, truncated by a limit (also is:cut)
 //	is:zero-variance                     all rollouts of its task have the same reward (also is:flat)
@@ -75,6 +76,8 @@ func ParseTrainingQuery(text string, uses map[rollout.TreeID]Use) (Query, error)
 			q.turns = append(q.turns, func(t TurnInfo) bool {
 				return value != "" && strings.Contains(oneWord(mistakeOf(t).String()), oneWord(value))
 			})
+		case key == "mistake":
+			q.turns = append(q.turns, func(t TurnInfo) bool { return value != "" && oneWord(mistakeOf(t).String()) == oneWord(value) })
 		case key == "is" && value == "fold":
 			q.turns = append(q.turns, func(t TurnInfo) bool { return t.Fold != nil && t.Fold.Accepted })
 		}
@@ -116,7 +119,7 @@ func (q Query) Match(p *Part, e *Entry) bool {
 	return true
 }
 
-// AboutTurns reports whether the query has a term about single turns: call or is:fold.
+// AboutTurns reports whether the query has a term about single turns: call, mistake or is:fold.
 func (q Query) AboutTurns() bool { return len(q.turns) > 0 }
 
 // MatchTurn reports whether a turn is one that a term is about.
@@ -167,6 +170,8 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 	case "call":
 		name := oneWord(value)
 		return func(_ *Part, e *Entry) bool { return name != "" && strings.Contains(e.Mistakes, name) }, nil
+	case "mistake":
+		return hasMistake(value), nil
 	case "tool":
 		return func(_ *Part, e *Entry) bool { return strings.Contains(" "+e.Tools, " "+value+" ") }, nil
 	case "valid":
@@ -185,7 +190,7 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 		}
 		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:error, is:truncated, is:zero-variance, is:hack, is:probe, is:dropped or is:rolled-back", value)
 	}
-	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, step, version, source, task, stop, call, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
+	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, step, version, source, task, stop, call, mistake, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
 }
 
 var states = map[string]func(*Part, *Entry) bool{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/internal/task/taskcontent"
 	"focus/internal/text/figures"
 	"focus/rollout"
 )
@@ -84,7 +85,7 @@ func oneIf(is bool) int {
 func (l SourceLine) text() string {
 	reward := "no reward"
 	if l.Scored > 0 {
-		reward = fmt.Sprintf("mean reward %.3f", l.MeanReward)
+		reward = "mean reward " + figures.Mean(l.MeanReward)
 	}
 	return fmt.Sprintf("%s: %s in %s, %s; %d truncated, %d failed", oneLine(l.Name), counted(l.Rollouts, "rollout"), counted(l.Groups, "group"), reward, l.Truncated, l.Failed)
 }
@@ -97,18 +98,19 @@ func taskName(source string, id rollout.TaskID) string {
 	return oneLine(source + "/" + string(id))
 }
 
-// Pooled adds up the groups of each task that was played several times, for example in several epochs. Tree, Draw, Part
-// and Members come from the task's first group.
+// Pooled adds up the groups of each task that was played several times, for example in several epochs. Groups with the same id and
+// another Content stay apart. Tree, Draw, Part and Members come from the task's first group.
 func Pooled(groups []TaskLine) []TaskLine {
-	at := map[[2]string]int{}
+	var tasks taskcontent.Numbering[sourceAndID]
+	at := map[int]int{}
 	var out []TaskLine
 	for _, g := range groups {
-		key := [2]string{g.Source, string(g.Task)}
-		if i, again := at[key]; again && g.Task != "" {
-			out[i].pool(g)
+		task, again := tasks.Of(sourceAndID{g.Source, g.Task}, g.Content)
+		if again && g.Task != "" {
+			out[at[task]].pool(g)
 			continue
 		}
-		at[key] = len(out)
+		at[task] = len(out)
 		out = append(out, g)
 	}
 	return out

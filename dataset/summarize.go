@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 
+	"focus/internal/task/taskcontent"
 	"focus/internal/text/figures"
 	"focus/rollout"
 )
@@ -37,7 +38,7 @@ type summarizer struct {
 
 	out     Summary
 	sources sourceLines
-	tasks   map[taskHash]struct{}
+	tasks   taskcontent.Numbering[taskHash]
 	parts   int
 	rewards float64
 	// forStopped is what the successes add to their count for the paths that lots have stopped.
@@ -57,7 +58,7 @@ func hashOfTask(t TreeEntry) taskHash {
 
 func newSummarizer(q Query, limit int) *summarizer {
 	out := Summary{Stops: map[rollout.StopReason]int{}, Failures: map[string]int{}, SolvedAbove: Metadata{}.SolvedAbove()}
-	return &summarizer{query: q, limit: limit, out: out, sources: sourceLines{}, tasks: map[taskHash]struct{}{}}
+	return &summarizer{query: q, limit: limit, out: out, sources: sourceLines{}}
 }
 
 func (s *summarizer) add(p *Part) {
@@ -79,16 +80,15 @@ func (s *summarizer) add(p *Part) {
 func (s *summarizer) addTree(t TreeEntry) {
 	s.out.Tasks++
 	s.out.SampledTokens += t.Tokens
+	s.out.SampledTurns += int(t.Turns)
 	s.out.ToolCalls += t.ToolCalls
 	s.out.Folds += t.Folds
 	s.out.NoSpread += oneIf(t.ZeroSpread)
 	if t.Task == "" {
 		return // it is not known whether such a tree repeats a task
 	}
-	task := hashOfTask(t)
-	_, again := s.tasks[task]
+	_, again := s.tasks.Of(hashOfTask(t), t.Content)
 	s.out.Repeats += oneIf(again)
-	s.tasks[task] = struct{}{}
 }
 
 func (s *summarizer) addRollout(p *Part, e *Entry) {

@@ -74,6 +74,9 @@ type Summary struct {
 	Retries     int               `json:"retries,omitempty"`
 	// Mistakes counts the mistakes that the model was told about, such as tool_raised, by their cause.
 	Mistakes map[string]int `json:"mistakes,omitempty"`
+	// SampledTurns counts the turns in which these mistakes could be made, also those of value probes and folds. It
+	// counts a shared turn once. [Summary.WithJobCounts] adds the turns that no row has to both.
+	SampledTurns int `json:"sampled_turns"`
 	// First has the first rollouts, and Matching counts all that could be in it.
 	First    []RolloutLine `json:"first"`
 	Matching int           `json:"matching"`
@@ -105,8 +108,7 @@ func (r *Run) Summary(q Query, limit int) (Summary, error) {
 	}
 	out.RunID, out.Model, out.State = r.Manifest.RunID, md.Model, r.Manifest.State
 	out.Finished = r.Manifest.Finished
-	out.takeJobCounts(r.Manifest)
-	return out, nil
+	return out.WithJobCounts(r.Manifest), nil
 }
 
 // Positive reports whether the reward is above 0.
@@ -159,8 +161,8 @@ func (s Summary) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "unused     %d more tokens in background summaries\n", s.UnusedSummaryTokens)
 	}
 	if s.Scored > 0 {
-		fmt.Fprintf(&b, "reward     mean %.3f; above %g: %d of %d scored (%.1f %%)%s\n",
-			s.MeanReward, s.SolvedAbove, s.Successes, s.Scored, 100*float64(s.Successes)/float64(s.Scored), figures.EstimateRemark(s.Stops[rollout.StopLot]))
+		fmt.Fprintf(&b, "reward     mean %s; above %g: %d of %d scored (%.1f %%)%s\n",
+			figures.Mean(s.MeanReward), s.SolvedAbove, s.Successes, s.Scored, 100*float64(s.Successes)/float64(s.Scored), figures.EstimateRemark(s.Stops[rollout.StopLot]))
 		fmt.Fprintf(&b, "groups     %d of %d with zero variance: all their rollouts have the same reward, so they give no gradient\n", s.NoSpread, s.Tasks)
 	}
 	s.writeLeftOut(&b)
@@ -203,5 +205,5 @@ func number(v *float64) string {
 	if v == nil {
 		return "none"
 	}
-	return fmt.Sprintf("%g", *v)
+	return figures.Exact(*v)
 }

@@ -41,12 +41,14 @@ func (s *Summary) countMistakes(p *Part) {
 	}
 }
 
-// takeJobCounts takes from the manifest what the job has counted and no row has, such as the errors of tries that were
-// repeated. So the summary agrees with the one that the job has printed.
-func (s *Summary) takeJobCounts(m Manifest) {
+// WithJobCounts returns the summary of all parts of a run with what the job has counted and no row has, such as the
+// errors of tries that were repeated, and the mistakes on paths that a search has given up. So it agrees with the
+// summary that the job has printed.
+func (s Summary) WithJobCounts(m Manifest) Summary {
 	var job struct {
 		Failures map[string]int `json:"failures"`
 		Mistakes map[string]int `json:"failures_shown_to_policy"`
+		Turns    int            `json:"turns"`
 		Retries  int            `json:"retries"`
 		Unused   struct {
 			Tokens int `json:"generated_tokens"`
@@ -54,17 +56,22 @@ func (s *Summary) takeJobCounts(m Manifest) {
 	}
 	// The job's counts include deleted shards, which the other numbers lack. The oldest manifests have no counts.
 	if m.Deleted > 0 || json.Unmarshal(m.Counts, &job) != nil {
-		return
+		return s
 	}
 	// A cause that only the rows have stays, because the job of an earlier release may not have counted it. But the job
 	// knows the real cause of an error that has left only its message.
-	delete(s.Failures, causeUnrecorded)
-	maps.Copy(s.Failures, job.Failures)
+	failures := map[string]int{}
+	maps.Copy(failures, s.Failures)
+	delete(failures, causeUnrecorded)
+	maps.Copy(failures, job.Failures)
+	s.Failures = failures
 	if len(job.Mistakes) > 0 {
 		s.Mistakes = job.Mistakes
 	}
+	s.SampledTurns = cmp.Or(job.Turns, s.SampledTurns)
 	s.Retries = job.Retries
 	s.UnusedSummaryTokens = job.Unused.Tokens
+	return s
 }
 
 // writeErrors prints the errors and the mistakes of a run.

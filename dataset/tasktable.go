@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 
@@ -18,6 +19,8 @@ type TaskLine struct {
 	// Source and Draw are those of [TaskInfo].
 	Source string `json:"source,omitempty"`
 	Draw   int    `json:"draw,omitempty"`
+	// Content is that of [TreeEntry].
+	Content [4]uint32 `json:"-"`
 	// Rollouts counts all but value probes. Scored counts those with a reward, and Positive those
 	// with a reward above 0.
 	Rollouts int `json:"rollouts"`
@@ -70,6 +73,7 @@ func Tasks(parts []*Part, q Query) []TaskLine {
 				t := p.Trees[i]
 				l.Part, l.Task, l.Tree, l.ZeroSpread, l.SampledTokens = p, t.Task, t.ID, t.ZeroSpread, t.Tokens
 				l.Source, l.Draw, l.Rollouts = t.Source, t.Draw, len(l.Members)
+				l.Content = t.Content
 				l.MeanTurns /= float64(max(1, l.Rollouts))
 				if l.Mean != nil {
 					*l.Mean /= float64(l.Scored)
@@ -145,7 +149,7 @@ func WriteTasks(w io.Writer, tasks []TaskLine, limit int) error {
 	for _, t := range shown {
 		mean := "none"
 		if t.Mean != nil {
-			mean = fmt.Sprintf("%.3f", *t.Mean)
+			mean = figures.Mean(*t.Mean)
 		}
 		fmt.Fprintf(&b, "%-*.40s %9d %8s %7.2f %8d%s\n", width, taskName(t.Source, t.Task), t.Rollouts, mean, t.MeanTurns, t.SampledTokens, passes([]TaskLine{t}, most))
 	}
@@ -159,8 +163,22 @@ func WriteTasks(w io.Writer, tasks []TaskLine, limit int) error {
 		means(name, sources[name])
 	}
 	means("mean of all", tasks)
+	if n := countReusedIDs(tasks); n > 0 {
+		fmt.Fprintf(&b, "Counted apart, for the same id and another prompt, ground truth or column: %s.\n", counted(n, "task"))
+	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// countReusedIDs counts the tasks that have the source and the id of an earlier one.
+func countReusedIDs(tasks []TaskLine) (n int) {
+	seen := map[sourceAndID]bool{}
+	for _, t := range tasks {
+		name := sourceAndID{t.Source, t.Task}
+		n += oneIf(seen[name] && t.Task != "")
+		seen[name] = true
+	}
+	return n
 }
 
 // worth orders tasks by their mean reward. Tasks without a reward come first.

@@ -79,12 +79,6 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		say(alarm{Query: "is:zero-variance", Show: "tasks"}, "%d of %s have zero variance (all their rollouts have the same reward), so they give no gradient: %d always succeed, %d never",
 			sum.NoSpread, plural(sum.Tasks, unit), always, never)
 	}
-	mistakes := 0
-	for _, p := range s.Parts {
-		for _, m := range p.head.Mistakes {
-			mistakes += m.Turns
-		}
-	}
 	if float64(sum.Truncated) > cutShare*float64(sum.Rollouts) {
 		limit, ended := tally.MainLimit(sum.Stops)
 		if 2*ended < sum.Truncated {
@@ -94,8 +88,8 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		cure := cmp.Or(l.InvalidCallAdvice(limit), l.InvalidBeforeCut.Advice(sum.Truncated), l.Cure(limit))
 		say(alarm{Query: "is:truncated"}, "A limit truncated %s (%s), most often %s. %s", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts), limit, cure)
 	}
-	if float64(mistakes) > badShare*float64(f.turns) {
-		say(alarm{Show: "mistakes"}, "In %s the model made a mistake and was told so (%s)", plural(mistakes, "turn"), percent(mistakes, f.turns))
+	if mistakes, turns := s.mistakeShare(); float64(mistakes) > badShare*float64(turns) {
+		say(alarm{Show: "mistakes"}, "In %s of %s the model made a mistake and was told so (%s)", count(mistakes), plural(turns, "sampled turn"), percent(mistakes, turns))
 	}
 	if slow, fast, times := s.servers(); times >= slowServer {
 		say(alarm{}, "The server %s needs %.1f times as long for a token as %s", slow, times, fast)

@@ -27,6 +27,9 @@ type comparePage struct {
 	OnlyB    int
 	Mean     float64
 	Interval *[2]float64
+	// Unequal counts the tasks that have the same id on both sides, and another content. FirstUnequal is one of them.
+	Unequal      int
+	FirstUnequal *taskPair
 	// Flips are the tasks with another mean reward, and Same the others. More and MoreSame count those left out.
 	Flips, Same    []taskPair
 	More, MoreSame int
@@ -141,23 +144,32 @@ func otherSteps(a, b target) []heldOutPoint {
 	return sets[0].Stored()
 }
 
-// pair compares the tasks that both sides have.
-func (p *comparePage) pair(a, b map[taskKey]scoredTask) {
+// pair compares the tasks that have the same name and the same content on both sides.
+func (p *comparePage) pair(a, b map[taskKey][]scoredTask) {
 	var diffs []float64
 	for _, key := range slices.SortedFunc(maps.Keys(a), compareTaskKeys) {
-		if _, shared := b[key]; !shared {
-			p.OnlyA++
-			continue
+		pairs, onlyA, onlyB := pairEqual(a[key], b[key])
+		unequal := min(len(onlyA), len(onlyB))
+		if unequal > 0 && p.FirstUnequal == nil {
+			p.FirstUnequal = &taskPair{A: onlyA[0], B: onlyB[0]}
 		}
-		pair := taskPair{A: a[key], B: b[key], Label: p.A.Label(a[key].typical.tree())}
-		diffs = append(diffs, pair.Diff())
-		if pair.Diff() == 0 {
-			p.Same = append(p.Same, pair)
-		} else {
-			p.Flips = append(p.Flips, pair)
+		p.Unequal += unequal
+		p.OnlyA += len(onlyA) - unequal
+		for _, pair := range pairs {
+			pair.Label = p.A.Label(pair.A.typical.tree())
+			diffs = append(diffs, pair.Diff())
+			if pair.Diff() == 0 {
+				p.Same = append(p.Same, pair)
+			} else {
+				p.Flips = append(p.Flips, pair)
+			}
 		}
 	}
-	p.Shared, p.OnlyB = len(diffs), len(b)-len(diffs)
+	p.Shared = len(diffs)
+	for _, tasks := range b {
+		p.OnlyB += len(tasks)
+	}
+	p.OnlyB -= p.Shared + p.Unequal
 	slices.SortStableFunc(p.Flips, func(x, y taskPair) int { return cmp.Compare(x.Diff(), y.Diff()) })
 	if len(diffs) == 0 {
 		return

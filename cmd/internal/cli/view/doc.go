@@ -25,6 +25,7 @@
 //	comparepage.go  /compare/R1/R2    two runs or evaluations, paired by task in taskpairs.go
 //	otherrun.go     …?with=ID&in=R2   a rollout beside one of another run or evaluation
 //
+// mistakes.go counts the mistakes of a run as focus inspect does.
 // code.go shows tool calls and fenced blocks as code, changes.go the diffs of files, prompts.go what a task is
 // called, and heldout.go the evaluations of a training run. values.go says which values a tree has measured, and
 // valuesteps.go colours a rollout by them. names.go turns stored ids and reasons into the words of a job, or into
@@ -42,6 +43,9 @@
 //   - Any other run has its metrics, timings and throughput below its table.
 //   - A task is shown by the last user message before the first turn, without a beginning of 40 bytes or more that
 //     all prompts of its source share. A cell keeps the first and the last 200 bytes of its text.
+//   - A comparison pairs tasks that have the same source and id, and equal content by the rule of package taskcontent.
+//     It counts those that have the same id and another content.
+//   - A reward has three decimals, or three significant digits if these need more.
 //   - A comparison opens a task with the rollout of each side whose reward is nearest to the mean of that side.
 //   - A reply is shown as code if it has a fenced block or a code argument. No other Markdown is interpreted.
 //   - The rows of untrained folds stand first in their rollout, but each is shown where it was asked.

@@ -121,8 +121,9 @@ func withoutTokenMarkup(page string) string {
 
 func TestTheRightSideGetsItsLongTextsAndImagesFromItsOwnRun(t *testing.T) {
 	late := saying("late", 1)
-	late.Text = func(int, int) [4]string {
-		return [4]string{"Ask", "I call.", strings.Repeat("long\n", 100_000), "Done."}
+	short := late.Text
+	late.Text = func(task, member int) [4]string {
+		return [4]string{short(task, member)[0], "I call.", strings.Repeat("long\n", 100_000), "Done."}
 	}
 	dir := evaluated(t, saying("early", 0), late)
 	s := serveEvaluations(t, dir)

@@ -14,6 +14,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/host/account"
+	"focus/internal/text/figures"
 	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
@@ -23,6 +24,8 @@ var functions = template.FuncMap{
 	"text":      func(s any) string { return visible(fmt.Sprint(s)) },
 	"count":     count,
 	"short":     short,
+	"reward":    figures.Reward,
+	"mean":      meanOrNone,
 	"label":     label,
 	"value":     value,
 	"fixed":     fixed,
@@ -92,7 +95,7 @@ func count(n any) string {
 	return out.String()
 }
 
-// short writes a number with three digits. Adding 0 turns -0 into 0.
+// short writes a number with three digits, or with all before its point. It is not for rewards; see [figures.Reward].
 func short(x any) string {
 	var v float64
 	switch x := x.(type) {
@@ -101,13 +104,16 @@ func short(x any) string {
 	case float32:
 		v = float64(x)
 	case *float64:
-		return value(x)
+		if x == nil {
+			return "none"
+		}
+		v = *x
 	case *float32:
 		return short(*x)
 	case int:
 		v = float64(x)
 	}
-	return strconv.FormatFloat(v+0, 'g', 3, 64)
+	return figures.Short(v)
 }
 
 // fixed writes a number for a column, in which the decimal points are below each other.
@@ -130,12 +136,25 @@ func fixed(digits int, x any) string {
 	return strconv.FormatFloat(math.Round(v*unit)/unit+0, 'f', digits, 64) // adding 0 turns -0 into 0
 }
 
-// value writes a number that may be missing.
+// meanOrNone writes a mean reward, which may be missing, for a column.
+func meanOrNone(x any) string {
+	switch x := x.(type) {
+	case float64:
+		return figures.Mean(x)
+	case *float64:
+		if x != nil {
+			return figures.Mean(*x)
+		}
+	}
+	return "none"
+}
+
+// value writes a reward that may be missing.
 func value(x *float64) string {
 	if x == nil {
 		return "none"
 	}
-	return short(*x)
+	return figures.Reward(*x)
 }
 
 func percent(n, of any) string {
@@ -206,7 +225,7 @@ func mark(e dataset.Entry) outcome {
 	case !e.Scored:
 		return outcome{"?", "none", "no reward"}
 	case e.Success():
-		return outcome{"+", "good", "reward " + short(e.Reward)}
+		return outcome{"+", "good", "reward " + figures.Reward(e.Reward)}
 	}
-	return outcome{"−", "bad", "reward " + short(e.Reward)}
+	return outcome{"−", "bad", "reward " + figures.Reward(e.Reward)}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"focus/internal/text/figures"
 )
 
 // bar is one bar of the histogram of tasks.
@@ -31,19 +33,19 @@ func bars(tasks iter.Seq[group]) []bar {
 		low, high = 0, 1
 	}
 	if low == high {
-		return []bar{{label(low), label(low), len(means), 100, 0, "mean:" + exact(low)}}
+		return []bar{{rewardLabel(low), rewardLabel(low), len(means), 100, 0, "mean:" + exact(low)}}
 	}
 	const inner = 8
 	out := make([]bar, inner+2)
-	out[0] = bar{From: label(low), To: label(low), Query: "mean:" + exact(low)}
-	out[inner+1] = bar{From: label(high), To: label(high), Query: "mean:" + exact(high)}
+	out[0] = bar{From: rewardLabel(low), To: rewardLabel(low), Query: "mean:" + exact(low)}
+	out[inner+1] = bar{From: rewardLabel(high), To: rewardLabel(high), Query: "mean:" + exact(high)}
 	edge := func(i int) float64 { return low + (high-low)*float64(i)/inner }
 	for i := range inner {
 		from, to := ">=", "<"
 		if i == 0 {
 			from = ">"
 		}
-		out[i+1] = bar{From: label(edge(i)), To: label(edge(i + 1)), Query: "mean:" + from + exact(edge(i)) + " mean:" + to + exact(edge(i+1))}
+		out[i+1] = bar{From: rewardLabel(edge(i)), To: rewardLabel(edge(i + 1)), Query: "mean:" + from + exact(edge(i)) + " mean:" + to + exact(edge(i+1))}
 	}
 	most := 1
 	for _, m := range means {
@@ -68,6 +70,9 @@ func bars(tasks iter.Seq[group]) []bar {
 	}
 	return out
 }
+
+// rewardLabel writes a reward at a bar. The ends of the bars must differ, also between 1234 and 1236.
+func rewardLabel(x float64) string { return signed(figures.Reward(x)) }
 
 // exact writes a number so that it can be read back.
 func exact(x float64) string { return fmt.Sprintf("%v", x) }

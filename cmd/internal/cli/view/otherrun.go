@@ -11,7 +11,8 @@ type otherRun struct {
 	target
 	// Siblings are the rollouts of the task there.
 	Siblings []sibling
-	at       place
+	// at is the rollout on the right, and left the one that it stands beside.
+	at, left place
 	// tree has the rows of all these rollouts, and rows those of the one that is shown.
 	tree, rows []*dataset.Sample
 }
@@ -37,6 +38,11 @@ func (s *Server) otherRunOf(form url.Values) (*otherRun, error) {
 	o.rows, err = t.Rows(o.at.part.whole(), o.at.at)
 	o.Siblings = siblingsOf(o.at, place{})
 	return o, err
+}
+
+// IsOtherTask reports whether the rollout on the right is of a task with another content than the one on the left.
+func (o *otherRun) IsOtherTask() bool {
+	return !equalContent(o.left.tree().Content, o.at.tree().Content)
 }
 
 // column returns the rollout with its turns, in the colours of the left side.

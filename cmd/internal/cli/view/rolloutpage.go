@@ -179,6 +179,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		}
 	}
 	if other != nil {
+		other.left = at
 		p.Other = other
 		p.This.Name = a.Caption()
 		p.Beside = other.column(*c)

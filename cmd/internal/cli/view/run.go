@@ -92,8 +92,6 @@ type facts struct {
 	bars []bar
 	// median is the time that half of the rollouts do not exceed, in seconds.
 	median float64
-	// turns counts the turns of all rollouts.
-	turns int
 	// hacks counts the rollouts with a caught reward hack.
 	hacks int
 	// broken counts the rollouts with an error of the environment or a reward, and firstError describes the first.
@@ -120,7 +118,6 @@ func factsOf(parts []*packed) facts {
 			if e.Probe {
 				continue
 			}
-			f.turns += int(e.Turns)
 			if e.Hacked {
 				f.hacks++
 			}

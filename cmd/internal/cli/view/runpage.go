@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"html/template"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -47,27 +46,12 @@ type runPage struct {
 	Sort                string
 	Tasks               []group
 	Rollouts            []place
-	Mistakes            []mistakeLine
+	Mistakes            mistakeTable
 	// Total counts what the tables would have without pages. Next is the cursor of the next page.
 	Total int
 	Next  string
 	// Searched is set if the query has text: the rows come while the page loads.
 	Searched bool
-}
-
-// mistakeLine is a kind of mistake and how often it happened.
-type mistakeLine struct {
-	dataset.Mistake
-	Turns int
-	first place
-}
-
-// Query finds the rollouts with the mistake.
-func (m mistakeLine) Query() string { return "call:" + dataset.Quoted(m.String()) }
-
-// First is the address of the first turn with the mistake.
-func (m mistakeLine) First() string {
-	return "rollout/" + m.first.id() + "?" + url.Values{"q": {m.Query()}}.Encode() + foundAnchor
 }
 
 // Anchors of a rollout page: the first turn that the query is about, and the first token that the rollout beside it
@@ -125,8 +109,8 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 			p.Rollouts, p.Total, p.Next = cut(all, after, place.id)
 		}
 	case showMistakes:
-		p.Mistakes = a.mistakes()
-		p.Total = len(p.Mistakes)
+		p.Mistakes = a.mistakes(p.Find, q, nil)
+		p.Total = len(p.Mistakes.Lines)
 	default:
 		p.Show = showTasks
 		all := slices.AppendSeq(make([]group, 0, p.Summary.Tasks), groupsOf(a.Parts, q))
@@ -293,26 +277,6 @@ func inOrder[T any](all []T, down bool, by func(a, b T) int) {
 		by = func(a, b T) int { return up(b, a) }
 	}
 	slices.SortStableFunc(all, by)
-}
-
-// mistakes adds up the mistakes of all parts, the most frequent first.
-func (s *snapshot) mistakes() []mistakeLine {
-	sum := map[dataset.Mistake]mistakeLine{}
-	for _, p := range s.Parts {
-		for m, at := range p.head.Mistakes {
-			line, ok := sum[m]
-			if !ok {
-				line = mistakeLine{Mistake: m, first: place{p, int(at.First)}}
-			}
-			line.Turns += at.Turns
-			sum[m] = line
-		}
-	}
-	out := slices.Collect(maps.Values(sum))
-	slices.SortFunc(out, func(a, b mistakeLine) int {
-		return cmp.Or(b.Turns-a.Turns, cmp.Compare(a.String(), b.String()))
-	})
-	return out
 }
 
 // taskMarks shows the rollouts of a task in one cell.

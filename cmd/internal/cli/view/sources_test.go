@@ -9,10 +9,13 @@ import (
 	"focus/dataset"
 )
 
+// onePrompt gives all tasks the same prompt, so that those with the same id are equal.
+func onePrompt(int, int) [4]string { return [4]string{"Add.", "I add.", "3", "It is 3."} }
+
 // One task id comes in two sources and two epochs.
 func TestPagesOfAMixture(t *testing.T) {
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{
-		ID: "0123456789", Tasks: 4, Size: 2,
+		ID: "0123456789", Tasks: 4, Size: 2, Text: onePrompt,
 		Reward: func(task, _ int) float64 { return float64(task) },
 		Edit: func(task int, tree *dataset.Tree) {
 			tree.Task.ID = "a"
@@ -22,8 +25,9 @@ func TestPagesOfAMixture(t *testing.T) {
 		},
 	})}})
 	means := map[taskKey]float64{}
-	for key, task := range scoredTasks(target{snapshot: whole(t, s, 0)}) {
-		means[key] = *task.Mean
+	for key, tasks := range scoredTasks(target{snapshot: whole(t, s, 0)}) {
+		require.Len(t, tasks, 1)
+		means[key] = *tasks[0].Mean
 	}
 	require.Equal(t, map[taskKey]float64{{source: "math", task: "a"}: 0.5, {source: "<code>", task: "a"}: 2.5}, means)
 	_, page := get(t, s, "/01234567/?show=rollouts&q=source:math+draw:1+is:cut")

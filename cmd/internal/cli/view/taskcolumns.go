@@ -8,6 +8,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/fault/secret"
+	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
 
@@ -81,7 +82,7 @@ func (all *taskColumns) add(name string, value gjson.Result, most int, pictures 
 	isCut := len(c.Text) > most
 	c.Text = beginningOf(c.Text, most)
 	// The list keeps a column named agent or context from being taken for that key of a job, which is not masked.
-	wrapped, _ := json.Marshal([]any{map[string]any{name: shown}}) // the value was read from JSON
+	wrapped, _ := json.Marshal([]any{map[string]any{nameForMasking(name, value): shown}}) // the value was read from JSON
 	if masked, found := secret.Redact(wrapped); found.Keys != nil {
 		all.Masked = true
 		c.Text = textOfValue(gjson.GetBytes(masked, "0.@values.0"))
@@ -94,6 +95,24 @@ func (all *taskColumns) add(name string, value gjson.Result, most int, pictures 
 	}
 	c.Text = visible(c.Text)
 	all.List = append(all.List, c)
+}
+
+// factPath matches words and small numbers with . or = between them, such as Ada.tutor=Viktor.age=37. declared matches a
+// name with parameters, as in def add(a, b).
+var (
+	factPath = lazyregexp.New(`^\p{Lu}?\p{Ll}{1,14}([.=](\p{Lu}?\p{Ll}{1,14}|\d{1,4}))+$`)
+	declared = lazyregexp.New(`^[\w ]+\(.*\)`)
+)
+
+// nameForMasking returns the name by which a column is searched for secrets. In a job, `key` and `signature` mostly
+// name credentials. In a task they are often a part of the problem, so their name alone does not mask a value that no
+// credential looks like. A secret inside that value, as in password=abc, is still found.
+func nameForMasking(name string, value gjson.Result) string {
+	start := value.Str[:min(len(value.Str), columnBytes)]
+	if name == "key" && factPath.MatchString(start) || name == "signature" && declared.MatchString(start) {
+		return "value"
+	}
+	return name
 }
 
 // startOfJSON returns what begins in about the first most bytes of a value. Objects and lists keep their form, because

@@ -63,6 +63,9 @@ func TestTheRolloutHasTheColumnsOfItsTask(t *testing.T) {
 		{"no episodes", "", `{"note":"","order":7}`, []string{`note=""`, "order=7"}, partial},
 		{"no columns", "", "", nil, none},
 		{"markup", `{"<i>":"<img src=x>\u202e"}`, "", []string{"<i>=<img src=x><U+202E>"}, ""},
+		{"a key and a signature that are no secrets", `{"key":"Ada.tutor=Viktor.age=37","signature":"def add(a, b):"}`, "", []string{"key=Ada.tutor=Viktor.age=37", "signature=def add(a, b):"}, ""},
+		{"a key and a signature that are secrets", `{"key":"a8F3kQ9zL2.xP0w=","signature":"9f86d081884c7d65"}`, "", []string{"key=***", "signature=***"}, masked},
+		{"a secret in a key of words", `{"key":"Ada.password=Hunter","api_key":"Ada.tutor"}`, "", []string{"key=Ada.password=***", "api_key=***"}, masked},
 		{"secrets", `{"api_key":"abc","context":{"url":"db://me:hunter2@host"}}`, "", []string{"api_key=***", `context={"url":"db://***@host"}`}, masked},
 	} {
 		t.Run(c.name, func(t *testing.T) {

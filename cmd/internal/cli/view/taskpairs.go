@@ -3,27 +3,30 @@ package view
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/task/taskcontent"
 )
 
-// taskKey is the same for all groups of a task, also in different runs.
-type taskKey struct{ source, task, prompt string }
+// taskKey is the name of a task, also in different runs. Tasks with another content can have the same one.
+type taskKey struct{ source, task string }
 
-func taskKeyOf(t *dataset.TreeEntry) taskKey {
-	if !renewedID.MatchString(string(t.Task)) {
-		return taskKey{source: t.Source, task: string(t.Task)}
+func taskKeyOf(t dataset.TaskLine) taskKey {
+	name := string(t.Task)
+	if renewedID.MatchString(name) {
+		name, _, _ = strings.Cut(name, "-") // only the hash stays from step to step
 	}
-	// Only the hash stays from step to step. It is also the same for the levels of a game that differ only in what
-	// `reset` says, so the prompt counts too.
-	hash, _, _ := strings.Cut(string(t.Task), "-")
-	return taskKey{t.Source, hash, t.Prompt}
+	return taskKey{t.Source, name}
 }
 
 func compareTaskKeys(a, b taskKey) int {
-	return cmp.Or(cmp.Compare(a.source, b.source), cmp.Compare(a.task, b.task), cmp.Compare(a.prompt, b.prompt))
+	return cmp.Or(cmp.Compare(a.source, b.source), cmp.Compare(a.task, b.task))
 }
+
+// equalContent reports whether two tasks have the same prompt, ground truth and columns.
+func equalContent(a, b taskcontent.Content) bool { return a.Equal(b) }
 
 // scoredTask is a task with all its groups on one side of a comparison.
 type scoredTask struct {
@@ -35,26 +38,48 @@ type scoredTask struct {
 // Typical returns the id of the rollout that stands for the task.
 func (t scoredTask) Typical() string { return string(t.typical.entry().ID) }
 
-// scoredTasks returns the tasks of a run or an evaluation that have a mean reward.
-func scoredTasks(of target) map[taskKey]scoredTask {
-	groups := map[taskKey][]group{}
+// scoredTasks returns the tasks of a run or an evaluation that have a mean reward. The tasks of one key differ in their
+// content.
+func scoredTasks(of target) map[taskKey][]scoredTask {
+	var numbers taskcontent.Numbering[taskKey]
+	var groups [][]group
 	for g := range groupsOf(of.Parts, of.query()) {
-		if g.Mean != nil {
-			key := taskKeyOf(place{g.part, g.Members[0]}.tree())
-			groups[key] = append(groups[key], g)
+		if g.Mean == nil {
+			continue
 		}
+		task, again := numbers.Of(taskKeyOf(g.TaskLine), g.Content)
+		if !again {
+			groups = append(groups, nil)
+		}
+		groups[task] = append(groups[task], g)
 	}
-	tasks := map[taskKey]scoredTask{}
-	for key, same := range groups {
+	tasks := map[taskKey][]scoredTask{}
+	for _, same := range groups {
 		var lines []dataset.TaskLine
 		for _, g := range same {
-			g.Task = same[0].Task // Pooled knows a task by its id
+			g.Task = same[0].Task // Pooled needs one id
 			lines = append(lines, g.TaskLine)
 		}
 		pooled := dataset.Pooled(lines)[0]
-		tasks[key] = scoredTask{pooled, nearest(same, *pooled.Mean)}
+		key := taskKeyOf(pooled)
+		tasks[key] = append(tasks[key], scoredTask{pooled, nearest(same, *pooled.Mean)})
 	}
 	return tasks
+}
+
+// pairEqual pairs the equal ones among the tasks of one key, and returns those that are left on each side.
+func pairEqual(a, b []scoredTask) (pairs []taskPair, onlyA, onlyB []scoredTask) {
+	onlyB = slices.Clone(b)
+	for _, task := range a {
+		at := slices.IndexFunc(onlyB, func(other scoredTask) bool { return equalContent(task.Content, other.Content) })
+		if at < 0 {
+			onlyA = append(onlyA, task)
+			continue
+		}
+		pairs = append(pairs, taskPair{A: task, B: onlyB[at]})
+		onlyB = slices.Delete(onlyB, at, at+1)
+	}
+	return pairs, onlyA, onlyB
 }
 
 // nearest returns the first rollout of the groups whose reward is nearest to a number.

@@ -61,7 +61,7 @@ func TestTheHistogramSaysWhatItCounts(t *testing.T) {
 		{"one task three times", "Groups by mean reward", "2 groups with a mean reward of 0.5", func(_ int, tree *dataset.Tree) { tree.Task.ID = "same" }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 3, Size: 2, Edit: c.edit})}})
+			s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 3, Size: 2, Text: onePrompt, Edit: c.edit})}})
 			_, page := get(t, s, "/aaaa/")
 			require.Contains(t, page, "<h2>"+c.title)
 			require.Contains(t, page, c.bar)

@@ -250,7 +250,7 @@ func TestCompare(t *testing.T) {
 	b := made(t, viewtest.Run{ID: "bbbbbbbbbb", Name: "b", Tasks: 3, Size: 2, Reward: func(task, _ int) float64 { return float64(task % 2) }})
 	s := serve(t, Config{Runs: []string{a, b}})
 	_, page := get(t, s, "/compare/aaaaaaaa/bbbbbbbb")
-	for _, want := range []string{"On 3 tasks", "0.333 higher", "-1.1 to 1.77", "1 task of " + filepath.Base(a), "<code>name</code>"} {
+	for _, want := range []string{"On 3 tasks", "0.333 higher", "-1.101 to 1.768", "1 task of " + filepath.Base(a), "<code>name</code>"} {
 		require.Contains(t, page, want)
 	}
 }
@@ -290,7 +290,7 @@ func TestMistakesOpenTheirTurn(t *testing.T) {
 	refuse := func(task, member int) bool { return task == 1 && member > 1 }
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "0123456789", Tasks: 3, Size: 4, Refuse: refuse})}})
 	_, page := get(t, s, "/0123/?show=mistakes")
-	require.Contains(t, page, `show=rollouts" title="Show all rollouts with this mistake">2</a>`)
+	require.Contains(t, page, `show=rollouts" title="Show the rollouts with this mistake">2</a>`)
 	_, link, ok := strings.Cut(page, `class="open" href="`)
 	require.True(t, ok)
 	link, _, _ = strings.Cut(link, `"`)
