@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow/go/v17/arrow"
-
 	"focus/rollout"
 )
 
@@ -291,56 +289,4 @@ func (l places) batches(from, to int) (first, last int) {
 		return int(l.Batches[from]), int(l.Batches[to]) + 1
 	}
 	return int(l.Batches[from]), len(l.Samples.Batches)
-}
-
-// Hit is a result of [Run.Search].
-type Hit struct {
-	// At is the index of a rollout that has the text, or -1 after each record batch.
-	At int
-	// Searched is the number of rollouts that were searched.
-	Searched int
-}
-
-// Search finds the rollouts of a part whose messages have a text. It returns each at most once, in the
-// order of the file, and stops after an error.
-func (r *Run) Search(p *Part, text string) iter.Seq2[Hit, error] {
-	quoted, err := marshal(text)
-	return func(yield func(Hit, error) bool) {
-		if err != nil || p.Pair.Samples == nil {
-			return
-		}
-		needle := string(quoted[1 : len(quoted)-1])
-		index := make(map[string]int, len(p.at.IDs))
-		for i, id := range p.at.IDs {
-			index[string(id)] = i
-		}
-		last := -1
-		for batch := range p.at.Samples.Batches {
-			searched := last + 1
-			found, err := rowsAt(r, *p.Pair.Samples, p.at.Samples, batch, batch+1, func(rec arrow.Record) rowReader[int] {
-				ids, messages := textColumn(rec, rolloutColumn), textColumn(rec, messagesColumn)
-				return func(row int) (*int, error) {
-					at := index[ids.Value(row)]
-					searched = at + 1
-					if at != last && messages.IsValid(row) && strings.Contains(messages.Value(row), needle) {
-						last = at
-						return &at, nil
-					}
-					return nil, nil
-				}
-			})
-			if err != nil {
-				yield(Hit{}, err)
-				return
-			}
-			for _, at := range found {
-				if !yield(Hit{*at, searched}, nil) {
-					return
-				}
-			}
-			if !yield(Hit{-1, searched}, nil) {
-				return
-			}
-		}
-	}
 }

@@ -97,7 +97,7 @@ func TestQueries(t *testing.T) {
 		"": "abc", "reward:0": "a", "reward:none": "c", "reward:>=0": "ab", "reward:<1": "a", "mean:0.5": "ab",
 		"task:calc*": "ab", "task:calc": "", `task:"two words"`: "c", "stop:answered": "a", "call:refused": "a", "tool:search": "a", "tool:sea": "",
 		"valid:no": "c", "valid:yes": "ab", "is:fold": "b", "is:cut": "b", "is:failed": "c", "is:flat": "ab", "is:zero-variance": "ab", "is:truncated": "b", "is:probe": "p",
-		"tokens:>4000": "b", "seconds:2": "c", "reward:0 stop:max_steps": "", `"some text" reward:1`: "b",
+		"tokens:>4000": "b", "seconds:2": "c", "reward:0 stop:max_steps": "", "id:b": "b", "id:p": "p", "id:b is:probe": "",
 	} {
 		q, err := ParseQuery(query)
 		require.NoError(t, err, query)
@@ -115,9 +115,9 @@ func TestQueries(t *testing.T) {
 		_, err := ParseQuery(query)
 		require.ErrorContains(t, err, says, query)
 	}
-	q, err := ParseQuery(`reward:0 "a b" c`)
+	q, err := ParseTrainingQuery(`"some text" reward:1`, nil)
 	require.NoError(t, err)
-	require.Equal(t, "a b c", q.Text)
+	require.True(t, q.Match(p, &p.Rollouts[1]), "an index has no text")
 }
 
 func TestPassAt(t *testing.T) {

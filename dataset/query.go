@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -13,18 +14,24 @@ import (
 
 // Query selects rollouts. The zero Query selects all that are no value probes.
 type Query struct {
-	// Text must be in the messages of the rollout. [Query.Match] does not look at it, because an
-	// index has no text.
-	Text  string
-	terms []func(*Part, *Entry) bool
+	// Terms are the terms as they were typed, without the text.
+	Terms []string
+	// Phrases must all be on the page of the rollout, and with Lost its notes must have perhaps lost a fact. An index
+	// knows neither, so [Query.Match] does not look at them. Only [ParseTrainingQuery] sets them.
+	Phrases []string
+	Lost    bool
+	terms   []func(*Part, *Entry) bool
 	// turns select the turns that the terms are about.
 	turns []func(TurnInfo) bool
-	probe bool
+	// probe selects only value probes. byID selects them too, because an id names one rollout.
+	probe, byID bool
 }
 
 // ParseQuery reads terms with spaces between them; a rollout must match all of them:
 //
 //	reward:0  reward:>0.5  reward:none   also tokens, turns, calls, folds, length and seconds
+//	reward:0.333  reward:=0.333          rounds to this, with at least three decimals; exactly this, as 0 and 1 always are
+//	id:2885899f                          the beginning of the id of the rollout
 //	mean:0                               the mean reward of the task
 //	task:calc*  stop:answered            * stands for any text
 //	source:math  draw:0                  the source in a mixture; how often the task was given out before
@@ -37,10 +44,18 @@ type Query struct {
 //	is:error                             failed, or the environment or a reward had an error
 //	is:hack                              a reward hack was caught
 //	is:probe                             only estimates a value
-//	"some text"                          see Query.Text
 //
-// A value with spaces needs quotes, as in task:"two words".
-func ParseQuery(text string) (Query, error) { return ParseTrainingQuery(text, nil) }
+// A value with spaces needs quotes, as in task:"two words". Inside quotes, write a quote twice.
+func ParseQuery(text string) (Query, error) {
+	q, err := ParseTrainingQuery(text, nil)
+	switch {
+	case len(q.Phrases) > 0:
+		return Query{}, fmt.Errorf("%s: only focus view finds text; want a term such as reward:0", Quoted(q.Phrases[0]))
+	case q.Lost:
+		return Query{}, errors.New("is:lost: only focus view finds lost facts; is:fold selects all rollouts with a fold")
+	}
+	return q, err
+}
 
 // Use says what a training did with a group.
 type Use struct {
@@ -53,62 +68,72 @@ type Use struct {
 	RolledBack bool
 }
 
-// ParseTrainingQuery is [ParseQuery] with the terms that need to know the use of each tree:
+// ParseTrainingQuery reads a query of focus view. That is [ParseQuery] with the terms that need to know the use of each
+// tree, or to read the rows:
 //
 //	step:7  step:>100           by [Use].Step, without steps that were rolled back
 //	is:dropped  is:rolled-back
+//	is:lost                     see [Query].Lost
+//	"one text" "another"        two of [Query].Phrases
+//	"answer": 9                 one phrase with its quotes, because a part of it is outside them
 func ParseTrainingQuery(text string, uses map[rollout.TreeID]Use) (Query, error) {
 	var q Query
+	var between []string
 	for _, word := range words(text) {
-		key, value, ok := strings.Cut(word, ":")
-		if !ok || strings.HasPrefix(word, `"`) {
-			q.Text = strings.TrimSpace(q.Text + " " + unquoted(word))
+		if !isTerm(word) {
+			between = append(between, word)
 			continue
 		}
-		value = unquoted(value)
-		match, err := term(key, value, uses)
-		if err != nil {
+		q.Phrases = append(q.Phrases, phrasesOf(between)...)
+		between = nil
+		if err := q.add(word, uses); err != nil {
 			return Query{}, err
 		}
-		q.terms, q.probe = append(q.terms, match), q.probe || key == "is" && value == "probe"
-		switch {
-		case key == "call":
-			q.turns = append(q.turns, func(t TurnInfo) bool {
-				return value != "" && strings.Contains(oneWord(mistakeOf(t).String()), oneWord(value))
-			})
-		case key == "mistake":
-			q.turns = append(q.turns, func(t TurnInfo) bool { return value != "" && oneWord(mistakeOf(t).String()) == oneWord(value) })
-		case key == "is" && value == "fold":
-			q.turns = append(q.turns, func(t TurnInfo) bool { return t.Fold != nil && t.Fold.Accepted })
-		}
 	}
+	q.Phrases = append(q.Phrases, phrasesOf(between)...)
 	return q, nil
 }
 
-// words splits a text at the spaces that are not in quotes.
-func words(text string) []string {
-	quoted := false
-	return strings.FieldsFunc(text, func(r rune) bool {
-		if r == '"' {
-			quoted = !quoted
-		}
-		return !quoted && (r == ' ' || r == '\t' || r == '\n')
-	})
+// add adds a term as it was typed.
+func (q *Query) add(word string, uses map[rollout.TreeID]Use) error {
+	key, typed, _ := strings.Cut(word, ":")
+	if typed == "" {
+		return fmt.Errorf("%s needs a value right after the colon, without a space; put text that has a colon in quotes", word)
+	}
+	value := valueOfTerm(typed)
+	match, err := term(key, value, uses)
+	if err != nil {
+		return err
+	}
+	q.Terms = append(q.Terms, word)
+	q.terms = append(q.terms, match)
+	switch {
+	case key == "id":
+		q.byID = true
+	case key == "call":
+		name := oneWord(unquoted(value))
+		q.turns = append(q.turns, func(t TurnInfo) bool { return name != "" && strings.Contains(oneWord(mistakeOf(t).String()), name) })
+	case key == "mistake":
+		q.turns = append(q.turns, func(t TurnInfo) bool { return value != "" && oneWord(mistakeOf(t).String()) == oneWord(value) })
+	case key == "is" && value == "fold":
+		q.turns = append(q.turns, func(t TurnInfo) bool { return t.Fold != nil && t.Fold.Accepted })
+	case key == "is" && value == "lost":
+		q.Lost = true
+	case key == "is" && value == "probe":
+		q.probe = true
+	}
+	return nil
 }
 
-func unquoted(s string) string { return strings.ReplaceAll(s, `"`, "") }
-
-// Quoted returns a value as a query needs it.
-func Quoted(value string) string {
-	if strings.ContainsAny(value, " \t\n") {
-		return `"` + value + `"`
-	}
-	return value
+// And returns a query that selects only those of q's rollouts for which match is true.
+func (q Query) And(match func(*Part, *Entry) bool) Query {
+	q.terms = append(slices.Clip(q.terms), match)
+	return q
 }
 
 // Match reports whether the query selects a rollout.
 func (q Query) Match(p *Part, e *Entry) bool {
-	if e.Probe != q.probe {
+	if e.Probe != q.probe && !q.byID {
 		return false
 	}
 	for _, match := range q.terms {
@@ -164,11 +189,13 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 	case "source":
 		fits := glob(value)
 		return func(p *Part, e *Entry) bool { return fits(p.Trees[e.Tree].Source) }, nil
+	case "id":
+		return func(_ *Part, e *Entry) bool { return value != "" && strings.HasPrefix(string(e.ID), value) }, nil
 	case "stop":
 		fits := glob(value)
 		return func(_ *Part, e *Entry) bool { return fits(string(e.Stop)) }, nil
 	case "call":
-		name := oneWord(value)
+		name := oneWord(unquoted(value))
 		return func(_ *Part, e *Entry) bool { return name != "" && strings.Contains(e.Mistakes, name) }, nil
 	case "mistake":
 		return hasMistake(value), nil
@@ -188,9 +215,9 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 		case value == "rolled-back":
 			return func(p *Part, e *Entry) bool { return use(p, e).RolledBack }, nil
 		}
-		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:error, is:truncated, is:zero-variance, is:hack, is:probe, is:dropped or is:rolled-back", value)
+		return nil, fmt.Errorf("is:%s: want is:fold, is:lost, is:failed, is:error, is:truncated, is:zero-variance, is:hack, is:probe, is:dropped or is:rolled-back", value)
 	}
-	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, step, version, source, task, stop, call, mistake, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
+	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, step, version, source, task, id, stop, call, mistake, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
 }
 
 var states = map[string]func(*Part, *Entry) bool{
@@ -201,6 +228,8 @@ var states = map[string]func(*Part, *Entry) bool{
 	"flat":   func(p *Part, e *Entry) bool { return p.Trees[e.Tree].ZeroSpread },
 	"hack":   func(_ *Part, e *Entry) bool { return e.Hacked },
 	"probe":  func(_ *Part, e *Entry) bool { return e.Probe },
+	// Only a fold can lose a fact. The rows say whether it has.
+	"lost": func(_ *Part, e *Entry) bool { return e.Folds > 0 },
 	// These are cut and flat in the words of the pages.
 	"truncated":     func(_ *Part, e *Entry) bool { return e.Truncated },
 	"zero-variance": func(p *Part, e *Entry) bool { return p.Trees[e.Tree].ZeroSpread },
@@ -224,8 +253,9 @@ func numeric(key, value string, number func(*Part, *Entry) (float64, bool)) (fun
 	if err != nil || math.IsNaN(want) {
 		return nil, fmt.Errorf("%s:%s: want a number, such as %s:0 or %s:>0.5", key, value, key, key)
 	}
+	rounding := roundingOf(digits, want)
 	compare := map[string]func(x float64) bool{
-		"":  func(x float64) bool { return x == want },
+		"":  func(x float64) bool { return x == want || math.Abs(x-want) <= rounding },
 		"=": func(x float64) bool { return x == want },
 		">": func(x float64) bool { return x > want }, ">=": func(x float64) bool { return x >= want },
 		"<": func(x float64) bool { return x < want }, "<=": func(x float64) bool { return x <= want },

@@ -96,6 +96,8 @@ type step struct {
 	// given beginning.
 	Tokens template.HTML
 	Reply  *message
+	// sampled has the ids of the reply if the tokenizer is known.
+	sampled []rollout.TokenID
 	// ShowTokens says that Tokens is visible without a click, although there is a Reply.
 	ShowTokens bool
 	// Changes are the files that the turn has changed, and MoreFiles counts those that the row leaves out.
@@ -147,6 +149,8 @@ type talk struct {
 	differs tokenPlace
 	// markID is the id of that token on the page. It is empty in the rollout beside the first one.
 	markID string
+	// onlyTexts spares a search the markup of the tokens, and withoutLost spares it the lost words of the folds.
+	onlyTexts, withoutLost bool
 }
 
 // turnPlace identifies a turn in its tree, and tokenPlace a token of a rollout. The row is -1 if there is
@@ -299,7 +303,7 @@ func (c *talk) addReply(st *step, s *dataset.Sample, k int, msgs []message, aske
 	}
 	// The last segment of a reply stands for its whole message, unless each segment shows its own tokens.
 	continues := k > 0 && asked[k-1] == at || st.Resumes
-	if at >= 0 && next != at && (st.Tokens == "" || !continues && msgs[at].hasCode()) {
+	if at >= 0 && next != at && (st.sampled == nil || !continues && msgs[at].hasCode()) {
 		st.Reply = &msgs[at]
 	}
 	if at >= 0 && next != at && !continues && c.beginsInPrompt(msgs[at], s, st.Info) {
@@ -398,6 +402,9 @@ func (c *talk) describe(st *step, s *dataset.Sample, k, mark int) {
 	class := paint(c.colour, s, c.most)
 	st.Class = class(t.At)
 	if c.tok != nil {
+		st.sampled = s.TokenIDs[t.At : t.At+t.N]
+	}
+	if c.tok != nil && !c.onlyTexts {
 		st.Tokens = markup(c.tok, s, t.At, t.At+t.N, class, mark, c.markID)
 	}
 	if s.Advantages != nil {

@@ -13,7 +13,7 @@
 //     no link or picture is made from it. The only markup that is written without a template is that of
 //     tokens, in tokens.go.
 //  6. A missing number is shown as "none", never as 0, and is left out of means.
-//  7. Without JavaScript, everything works except live updates, keys and the numbers of a token.
+//  7. Without JavaScript, everything works except live updates, keys, the marks on found text and the numbers of a token.
 //
 // The pages and their files:
 //
@@ -33,6 +33,13 @@
 //
 // R is the beginning of the id of the run. R~N is the evaluation in line N of its evaluations.jsonl, and has the pages
 // of the run with its rollouts (evaluationruns.go).
+//
+// # Search
+//
+// The index answers the terms of a query. Text and is:lost need the rows, so finder.go builds the steps of each
+// selected rollout with the code of its page, and pagetexts.go lists their texts. It reads a block of rollouts when a
+// table or a link first needs one of them, and holds one record batch and one tree at a time. answers.go keeps the
+// results of the last searches. nothing.go says why a result is empty. In the browser, find.js marks the phrases.
 //
 // # What the pages choose to show
 //

@@ -33,12 +33,12 @@ func bars(tasks iter.Seq[group]) []bar {
 		low, high = 0, 1
 	}
 	if low == high {
-		return []bar{{rewardLabel(low), rewardLabel(low), len(means), 100, 0, "mean:" + exact(low)}}
+		return []bar{{rewardLabel(low), rewardLabel(low), len(means), 100, 0, meanIs(low)}}
 	}
 	const inner = 8
 	out := make([]bar, inner+2)
-	out[0] = bar{From: rewardLabel(low), To: rewardLabel(low), Query: "mean:" + exact(low)}
-	out[inner+1] = bar{From: rewardLabel(high), To: rewardLabel(high), Query: "mean:" + exact(high)}
+	out[0] = bar{From: rewardLabel(low), To: rewardLabel(low), Query: meanIs(low)}
+	out[inner+1] = bar{From: rewardLabel(high), To: rewardLabel(high), Query: meanIs(high)}
 	edge := func(i int) float64 { return low + (high-low)*float64(i)/inner }
 	for i := range inner {
 		from, to := ">=", "<"
@@ -73,6 +73,14 @@ func bars(tasks iter.Seq[group]) []bar {
 
 // rewardLabel writes a reward at a bar. The ends of the bars must differ, also between 1234 and 1236.
 func rewardLabel(x float64) string { return signed(figures.Reward(x)) }
+
+// meanIs finds the tasks with exactly this mean. Without the sign =, a query also finds those that round to it.
+func meanIs(x float64) string {
+	if x == 0 || x == 1 {
+		return "mean:" + exact(x)
+	}
+	return "mean:=" + exact(x)
+}
 
 // exact writes a number so that it can be read back.
 func exact(x float64) string { return fmt.Sprintf("%v", x) }

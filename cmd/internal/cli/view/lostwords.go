@@ -160,9 +160,13 @@ func (n neededWords) afterFold(fold int) func(word string) string {
 // lostIn returns a function that says why a word in lower case counts as lost in the fold of row i, or "". A word is
 // lost if it is needed and the agent's next prompt does not have it.
 func (c *talk) lostIn(all foldedRows, i int) func(word string) string {
+	none := func(string) string { return "" }
+	if c.withoutLost {
+		return none
+	}
 	kept, known := c.wordsOfNextPrompt(all, i)
 	if !known {
-		return func(string) string { return "" }
+		return none
 	}
 	whyNeeded := all.needed.afterFold(keptFoldsIn(all.rows[:i]))
 	return func(word string) string {

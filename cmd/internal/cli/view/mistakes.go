@@ -61,12 +61,11 @@ func (s *snapshot) withJobCounts() dataset.Summary {
 	return s.facts().sum.WithJobCounts(s.Manifest)
 }
 
-// mistakes returns the table for a query. find is the text of q. If hasText is not nil, only the rollouts and value
-// probes that it accepts count.
-func (s *snapshot) mistakes(find string, q dataset.Query, hasText func(place) bool) (table mistakeTable) {
+// mistakes returns the table for a query. find is the text of q.
+func (s *snapshot) mistakes(find string, q dataset.Query) (table mistakeTable) {
 	lines := map[dataset.Mistake]*mistakeLine{}
 	for _, p := range s.Parts {
-		selected := selectWithProbes(p, q, hasText)
+		selected := selectWithProbes(p, q)
 		for m, at := range p.head.Mistakes {
 			line := cmp.Or(lines[m], newMistakeLine(m, find))
 			line.add(p, at, selected)
@@ -91,22 +90,27 @@ func (s *snapshot) mistakes(find string, q dataset.Query, hasText func(place) bo
 
 // selectWithProbes says which rollouts of a part a query selects. A list has value probes only with `is:probe`, but
 // their mistakes always count. So task:a selects the probes of that task too.
-func selectWithProbes(p *packed, q dataset.Query, hasText func(place) bool) []bool {
+func selectWithProbes(p *packed, q dataset.Query) []bool {
 	selected := make([]bool, len(p.ids))
 	for i, e := range p.entries() {
-		matches := q.Match(p.head, e)
-		if e.Probe && !matches {
-			e.Probe = false
-			matches = q.Match(p.head, e)
-		}
-		selected[i] = matches && (hasText == nil || hasText(place{p, i}))
+		selected[i] = matchesAlsoAsProbe(q, p.head, e)
 	}
 	return selected
 }
 
+func matchesAlsoAsProbe(q dataset.Query, p *dataset.Part, e *dataset.Entry) bool {
+	if matches := q.Match(p, e); matches || !e.Probe {
+		return matches
+	}
+	asRollout := *e
+	asRollout.Probe = false
+	return q.Match(p, &asRollout)
+}
+
 func newMistakeLine(m dataset.Mistake, find string) *mistakeLine {
-	query := strings.TrimSpace(find + " mistake:" + dataset.Quoted(m.String()))
-	return &mistakeLine{Mistake: m, Rollouts: mistakeHolders{Query: query}, Probes: mistakeHolders{Query: query + " is:probe"}}
+	// The text of a query can end inside quotes, so it comes last.
+	query := strings.TrimSpace("mistake:" + dataset.Quoted(m.String()) + " " + find)
+	return &mistakeLine{Mistake: m, Rollouts: mistakeHolders{Query: query}, Probes: mistakeHolders{Query: "is:probe " + query}}
 }
 
 // add counts the turns that the selected rollouts of a part have, and these rollouts.

@@ -26,6 +26,8 @@ type shownNote struct {
 	Words, Changed []shownWords
 	// Link leads to the turn.
 	Link string
+	// LostWords is that of the fold on the page of all turns.
+	LostWords string
 }
 
 // shownWords is a [worddiff.Piece] with its first white space apart, so that only words are coloured.
@@ -40,11 +42,12 @@ func wordsOf(kind worddiff.Kind, text string) shownWords {
 }
 
 func (s *Server) notesPage(w http.ResponseWriter, a *asked, at place) {
-	rows, err := a.Rows(at.part.whole(), at.at)
+	tree, err := a.TreeRows(at.part.whole(), int(at.entry().Tree))
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
 	}
+	rows := rowsByRollout(tree)[at.entry().ID]
 	notes, err := NotesOf(rows, PlainDecoder(a.tok))
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
@@ -54,15 +57,33 @@ func (s *Server) notesPage(w http.ResponseWriter, a *asked, at place) {
 	p.OnlyNotes = true
 	p.Colours = []string{""}
 	p.Siblings = siblingsOf(at, place{})
-	p.search(a, at)
+	s.search(&p, a, at)
 	p.Anchor = ""
+	c := talk{why: a.WhyUntrained, tok: a.tok, differs: tokenPlace{-1, -1}, successes: rowsOfSuccesses(at.part, tree), onlyTexts: true}
+	steps := c.steps(rows)
 	list := items{name: "notes", id: "notes", first: 1, count: len(notes), render: func(i int) (template.HTML, error) {
 		shown := showNote(notes[i])
+		shown.LostWords = lostWordsOfNote(notes[i], steps)
 		shown.Link = p.To(p.This.ID, "show", "", "from", strconv.Itoa(shown.Turn)) + "#t" + strconv.Itoa(shown.Turn)
 		return fragment("note", shown)
 	}}
 	p.Part, err = list.part(a.URL.Query(), partBytes)
 	s.renderPart(w, a, "rollout", p, err)
+}
+
+// lostWordsOfNote returns the lost words of the fold that has kept some notes. The last turn of that fold has them, and
+// need not be the turn of the notes.
+func lostWordsOfNote(n Note, steps []step) string {
+	first := slices.IndexFunc(steps, func(st step) bool { return st.Number == n.Turn })
+	if n.Rejected || first < 0 {
+		return ""
+	}
+	for i := first; i < len(steps) && steps[i].Info.Fold != nil; i++ {
+		if f := completed(steps, i).Fold; f != nil && f.Record != nil {
+			return f.LostWords()
+		}
+	}
+	return ""
 }
 
 // PlainDecoder returns a function that turns ids into text without special tokens. It returns nil if tok is nil.
@@ -90,7 +111,12 @@ func showNote(n Note) shownNote {
 		if p.Kind == worddiff.Same {
 			p.Text = nearChanges(p.Text, i, len(changes))
 		}
-		shown.Changed = append(shown.Changed, wordsOf(p.Kind, p.Text))
+		words := wordsOf(p.Kind, p.Text)
+		// The first word of the new notes has no space before it, but here it follows words of the old notes.
+		if i == 1 && changes[0].Kind == worddiff.Dropped && words.Space == "" {
+			words.Space = " "
+		}
+		shown.Changed = append(shown.Changed, words)
 	}
 	return shown
 }

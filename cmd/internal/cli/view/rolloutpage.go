@@ -35,7 +35,10 @@ type rolloutPage struct {
 	// Values is nil unless the colour is the value.
 	Values *valueTable
 	// Prev and Next are the neighbours in the list with the query Find.
-	Prev, Next, Find, Order string
+	Prev, Next  neighbour
+	Find, Order string
+	// Phrases are those of the query.
+	Phrases []string
 	// Anchor is where other rollouts open.
 	Anchor string
 	// Decoded says that the tokens can be shown as text.
@@ -124,6 +127,10 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		return
 	}
 	form := a.URL.Query()
+	if form.Has("seek") {
+		s.seek(w, a, at)
+		return
+	}
 	if form.Get("show") == showNotes {
 		s.notesPage(w, a, at)
 		return
@@ -192,7 +199,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		}
 	}
 	p.Siblings = siblingsOf(at, beside)
-	p.search(a, at)
+	s.search(&p, a, at)
 	p.Part, err = p.pairing().items().part(form, p.room())
 	s.renderPart(w, a, "rollout", p, err)
 }
@@ -203,19 +210,24 @@ func (s *Server) headOf(a *asked, at place, mine []*dataset.Sample) rolloutPage 
 	p := rolloutPage{
 		page: s.page(a, "rollout "+string(at.entry().ID)), Tree: at.tree().ID, Decoded: a.tok != nil,
 		Find: form.Get("q"), Order: form.Get("sort"), HasFolds: slices.ContainsFunc(mine, hasFoldTurns),
-		Label: a.Label(at.tree()), Truth: beginningOf(plainJSON(mine[0].Info.Task.Truth), headBytes),
-	}
-	p.This = column{Entry: *at.entry(), Row: mine[0], Name: "this rollout", Changes: changesOfProgram(mine[len(mine)-1])}
-	p.This.WholeErrors = dataset.ErrorsOf(mine)
-	if v := mine[len(mine)-1].Info.Volatile; v != nil {
-		p.This.Report = v.Report
-		p.This.Output = v.Output
-		p.This.Metrics = v.Metrics
-		if p.This.Stop == rollout.StopProgramFailed {
-			p.This.Crash = v.FailureDetail
-		}
+		Label: a.Label(at.tree()), Truth: truthOf(mine[0]), This: columnOf(at, mine),
 	}
 	return p
+}
+
+// columnOf returns a rollout without its steps.
+func columnOf(at place, mine []*dataset.Sample) column {
+	c := column{Entry: *at.entry(), Row: mine[0], Name: "this rollout", Changes: changesOfProgram(mine[len(mine)-1])}
+	c.WholeErrors = dataset.ErrorsOf(mine)
+	if v := mine[len(mine)-1].Info.Volatile; v != nil {
+		c.Report = v.Report
+		c.Output = v.Output
+		c.Metrics = v.Metrics
+		if c.Stop == rollout.StopProgramFailed {
+			c.Crash = v.FailureDetail
+		}
+	}
+	return c
 }
 
 // beginningOf shortens a ground truth or a column, which can have megabytes of tests.
@@ -225,21 +237,6 @@ func beginningOf(text string, most int) string {
 	}
 	end := runeStart(text, most)
 	return fmt.Sprintf("%s … %s KB more are in the raw rows", text[:end], count((len(text)-end+1023)/1024))
-}
-
-// search applies the query of the list that the reader came from.
-func (p *rolloutPage) search(a *asked, at place) {
-	// A wrong query selects nothing, and the page of its list says why.
-	q, err := dataset.ParseTrainingQuery(p.Find, a.Training.Uses)
-	if err != nil {
-		return
-	}
-	p.Anchor = anchorOf(q)
-	p.This.find(q)
-	// The next rollout of the list can be of another task than the one from the other run.
-	if p.Other == nil {
-		p.neighbours(a.selected(q, p.Order), at)
-	}
 }
 
 // room returns the bytes for the turns of one part. A table of values repeats some text of each.
@@ -302,18 +299,6 @@ func where(rows []*dataset.Sample, p tokenPlace) (turn, token int) {
 	return 0, 0
 }
 
-// find marks the turns that the query is about.
-func (c *column) find(q dataset.Query) {
-	first := true
-	// A fold without notes has no turn, so the turn beside it stands for it.
-	aboutFolds := q.MatchTurn(dataset.TurnInfo{Fold: &dataset.FoldInfo{Accepted: true}})
-	for i := range c.Steps {
-		if st := &c.Steps[i]; q.MatchTurn(st.Info) || aboutFolds && len(st.Rewrites)+len(st.RewritesBefore) > 0 {
-			st.Found, st.FoundFirst, first = true, first, false
-		}
-	}
-}
-
 // FoundTurn returns the number of the first turn that the query is about, or 0.
 func (c column) FoundTurn() int {
 	if at := slices.IndexFunc(c.Steps, func(st step) bool { return st.FoundFirst }); at >= 0 {
@@ -342,17 +327,6 @@ func siblingsOf(at, beside place) (all []sibling) {
 		}
 	}
 	return all
-}
-
-// neighbours finds the rollouts before and after this one in the list that the reader came from.
-func (p *rolloutPage) neighbours(list []place, at place) {
-	i := slices.Index(list, at)
-	if i > 0 {
-		p.Prev = string(list[i-1].entry().ID)
-	}
-	if i >= 0 && i+1 < len(list) {
-		p.Next = string(list[i+1].entry().ID)
-	}
 }
 
 // To returns the address of a rollout, with the state of this page. More pairs replace values of it.

@@ -42,16 +42,25 @@ type runPage struct {
 	Leading, Further charts
 	// Find is the query, and Wrong says what is wrong with it. Anchor is where the rollouts open.
 	Find, Wrong, Anchor string
-	Show                string
-	Sort                string
-	Tasks               []group
-	Rollouts            []place
-	Mistakes            mistakeTable
+	// Refused says that the query is wrong, so the page has no table. Why says why a query selects no rollout.
+	Refused bool
+	Why     string
+	// After is the cursor of this page.
+	After    string
+	Show     string
+	Sort     string
+	Tasks    []group
+	Rollouts []place
+	Mistakes mistakeTable
 	// Total counts what the tables would have without pages. Next is the cursor of the next page.
 	Total int
 	Next  string
-	// Searched is set if the query has text: the rows come while the page loads.
+	// Searched is set if the query needs the rows of the rollouts: the table comes while the page loads. Broken says
+	// what has ended such a search.
 	Searched bool
+	Broken   string
+	// query selects the rollouts of the table.
+	query dataset.Query
 }
 
 // Anchors of a rollout page: the first turn that the query is about, and the first token that the rollout beside it
@@ -60,14 +69,6 @@ const (
 	foundAnchor = "#found"
 	diffAnchor  = "#diff"
 )
-
-// anchorOf returns where the rollouts of a list open.
-func anchorOf(q dataset.Query) string {
-	if q.AboutTurns() {
-		return foundAnchor
-	}
-	return diffAnchor
-}
 
 const (
 	showTasks    = "tasks"
@@ -78,13 +79,17 @@ const (
 func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	form := a.URL.Query()
 	p := &runPage{page: s.page(a, cmp.Or(a.Name, a.R)), Find: strings.TrimSpace(form.Get("q")), Show: form.Get("show"), Sort: form.Get("sort")}
-	q, err := dataset.ParseTrainingQuery(p.Find, a.Training.Uses)
+	p.After = form.Get("after")
+	q, err := a.queryOf(p.Find)
 	if err != nil {
-		p.Wrong = err.Error()
+		p.Wrong, p.Refused = err.Error(), true
 	}
-	p.Searched, p.Anchor = q.Text != "", anchorOf(q)
-	if p.Searched {
-		p.Show = showRollouts
+	p.Searched, p.Anchor = needsRows(q), anchorOf(q)
+	if !slices.Contains([]string{showTasks, showRollouts, showMistakes}, p.Show) {
+		p.Show = showTasks
+		if p.Searched {
+			p.Show = showRollouts
+		}
 	}
 	p.Summary = a.facts().sum
 	// The newest shards are read first, so the histogram of a part would show only the end of a training run.
@@ -101,31 +106,36 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	p.HeldOut, p.MoreHeldOut = heldOutOf(evaluationsOf(a.snapshot, a.R))
 	p.divideCharts()
 	p.Alarms = a.alarms(history, time.Now())
-	after := form.Get("after")
+	switch {
+	case form.Has("fresh"):
+		s.render(w, "update", p)
+	case p.Refused:
+		s.render(w, "run", p)
+	case p.Searched:
+		s.searchPage(w, a, p, q)
+	default:
+		p.fillTable(a, q)
+		s.render(w, "run", p)
+	}
+}
+
+// fillTable adds the rows of the tab that is shown.
+func (p *runPage) fillTable(a *asked, q dataset.Query) {
+	p.query = q
 	switch p.Show {
 	case showRollouts:
-		if !p.Searched {
-			all := a.selected(q, p.Sort)
-			p.Rollouts, p.Total, p.Next = cut(all, after, place.id)
-		}
+		p.Rollouts, p.Total, p.Next = cut(a.selected(q, p.Sort), p.After, place.id)
 	case showMistakes:
-		p.Mistakes = a.mistakes(p.Find, q, nil)
+		p.Mistakes = a.mistakes(p.Find, q)
 		p.Total = len(p.Mistakes.Lines)
 	default:
-		p.Show = showTasks
 		all := slices.AppendSeq(make([]group, 0, p.Summary.Tasks), groupsOf(a.Parts, q))
 		a.sortTasks(all, p.Sort)
-		p.Tasks, p.Total, p.Next = cut(all, after, func(t group) string { return string(t.Tree) })
+		p.Tasks, p.Total, p.Next = cut(all, p.After, func(t group) string { return string(t.Tree) })
 	}
-	if form.Has("fresh") {
-		s.render(w, "update", p)
-		return
+	if p.Total == 0 && p.Find != "" && len(a.selected(q, "")) == 0 {
+		p.Why = a.whyNothing(q)
 	}
-	if p.Searched {
-		s.searchPage(w, a, p, q)
-		return
-	}
-	s.render(w, "run", p)
 }
 
 // cut returns the rows of a page: those after the one with the id after.
@@ -152,7 +162,7 @@ func (p *runPage) With(pairs ...string) string {
 	}
 	set("q", p.Find)
 	set("sort", p.Sort)
-	if p.Show != showTasks {
+	if p.Show != showTasks || p.Searched {
 		set("show", p.Show)
 	}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -284,7 +294,7 @@ type taskMarks struct {
 	// Links has a character for each rollout. It is not made by a template, because that takes longer than
 	// the rest of the page.
 	Links template.HTML
-	// First is the address of the first rollout that has a page.
+	// First is the address of the first rollout that the query selects, or else of the first that has a page.
 	First string
 	// More counts the rollouts that are left out.
 	More int
@@ -296,6 +306,12 @@ type taskMarks struct {
 // Marks returns the cell of a task. context is that of [runPage.Context].
 func (p *runPage) Marks(t group, context string) taskMarks {
 	out := taskMarks{More: max(0, len(t.Members)-maxMarks)}
+	isSelected := func(at int) bool {
+		return t.part.ids[at] != "" && p.query.Match(t.part.head, place{t.part, at}.entry())
+	}
+	if i := slices.IndexFunc(t.Members, isSelected); i >= 0 {
+		out.First = "rollout/" + string(t.part.ids[t.Members[i]]) + context
+	}
 	var b strings.Builder
 	for i, at := range t.Members[:len(t.Members)-out.More] {
 		e := place{t.part, at}.entry()
@@ -309,6 +325,10 @@ func (p *runPage) Marks(t group, context string) taskMarks {
 		}
 		to := "rollout/" + string(e.ID) + context
 		out.First = cmp.Or(out.First, to)
+		if !p.query.Match(t.part.head, e) {
+			m.Class += " unmatched"
+			m.Words += "; it does not match the query"
+		}
 		fmt.Fprintf(&b, `<a class="mark %s" href="%s" title="%s">%s</a>`, m.Class, template.HTMLEscapeString(to), template.HTMLEscapeString(m.Words), m.Mark)
 	}
 	out.Links = template.HTML(b.String())

@@ -3,76 +3,88 @@ package view
 import (
 	"fmt"
 	"net/http"
+	"slices"
 
 	"focus/dataset"
 )
 
-// maxHits is the most rollouts that a search in the text finds at once.
-const maxHits = 100
+// streamedPage writes a page in pieces.
+type streamedPage struct{ http.ResponseWriter }
 
-// searchPage writes the rollouts whose messages have a text while it finds them. The search ends after
-// maxHits, and when the browser leaves.
+// write returns an error if the browser has gone.
+func (w streamedPage) write(name string, data any) error {
+	if err := templates().ExecuteTemplate(w, name, data); err != nil {
+		return err
+	}
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+// searchPage writes the page of a run while it reads the rows of the rollouts. The search ends when the table is full,
+// and when the browser leaves.
 func (s *Server) searchPage(w http.ResponseWriter, a *asked, p *runPage, q dataset.Query) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	flush := http.NewResponseController(w)
-	write := func(name string, data any) error {
-		if err := templates().ExecuteTemplate(w, name, data); err != nil {
+	out := streamedPage{w}
+	if out.write("run-top", p) != nil {
+		return
+	}
+	f := s.finderOf(a, q)
+	f.beforeReading = func() error {
+		progress := fmt.Sprintf("Searching: %s read.", plural(f.read, "rollout"))
+		if p.Show == showRollouts {
+			return out.write("searching-row", progress)
+		}
+		return out.write("searching", progress)
+	}
+	write := p.writeFoundTable
+	if p.Show == showRollouts {
+		write = p.writeFoundRollouts
+	}
+	if err := write(out, f); err != nil {
+		p.Broken = err.Error()
+	}
+	_ = out.write("run-end", p) // the browser may have gone
+}
+
+// writeFoundRollouts searches the rollouts in the order of the table, and writes each row as soon as it is found.
+func (p *runPage) writeFoundRollouts(out streamedPage, f *finder) error {
+	all := f.selected(f.q, p.Sort)
+	if p.After != "" {
+		all = all[slices.IndexFunc(all, func(at place) bool { return at.id() == p.After })+1:]
+	}
+	last := ""
+	for _, at := range all {
+		found, err := f.finds(at)
+		switch {
+		case err != nil:
+			return err
+		case !found:
+			continue
+		case p.Total == pageRows:
+			p.Next = last
+			return nil
+		}
+		if err := out.write("rollout-row", rolloutRow{p, at}); err != nil {
 			return err
 		}
-		return flush.Flush()
+		p.Total++
+		last = at.id()
 	}
-	if write("run-top", p) != nil {
-		return // the browser has gone
+	if p.Total > 0 {
+		return nil
 	}
-	all := a.selected(q, "")
-	hits, seen, after := 0, 0, a.URL.Query().Get("after")
-	var broken error
-	for _, part := range a.Parts {
-		members := map[int]bool{}
-		for len(all) > 0 && all[0].part == part { // they are in the order of the parts
-			r := all[0]
-			all = all[1:]
-			if after == "" {
-				members[r.at] = true
-			} else if r.id() == after {
-				after = ""
-			}
-		}
-		if len(members) == 0 {
-			continue // only other rollouts are here, or those of an earlier page
-		}
-		for hit, err := range a.Run.Search(part.whole(), q.Text) {
-			if err != nil {
-				broken = err
-				break
-			}
-			if a.Context().Err() != nil {
-				return
-			}
-			if seen = hit.Searched; hit.At < 0 {
-				if write("searching", fmt.Sprintf("%s of %s rollouts of %s searched", count(seen), count(len(part.ids)), part.head.Pair.Samples.Name)) != nil {
-					return
-				}
-				continue
-			}
-			if !members[hit.At] {
-				continue
-			}
-			if write("rollout-row", rolloutRow{p, place{part, hit.At}}) != nil {
-				return
-			}
-			if hits++; hits == maxHits {
-				p.Next = string(part.ids[hit.At])
-				break
-			}
-		}
-		if hits == maxHits || broken != nil {
-			break
-		}
+	p.Why = f.whyNothing(f.q)
+	return out.write("run-rows", p)
+}
+
+// writeFoundTable writes the table of tasks or of mistakes, which needs the whole result.
+func (p *runPage) writeFoundTable(out streamedPage, f *finder) error {
+	if p.Show == showMistakes {
+		f.selects = matchesAlsoAsProbe
 	}
-	p.Total = hits
-	if broken != nil {
-		p.Wrong = broken.Error()
+	found, err := f.narrowed()
+	if err != nil {
+		return err
 	}
-	_ = write("run-end", p)
+	p.fillTable(f.asked, found)
+	return out.write("run-rows", p)
 }

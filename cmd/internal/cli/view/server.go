@@ -39,6 +39,7 @@ type Server struct {
 	runs []*run
 	// evaluations has the runs that the evaluations of a training lead to.
 	evaluations evaluationRuns
+	searches    searches
 	// closing is closed to end the streams of events.
 	closing chan struct{}
 }
@@ -94,7 +95,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case first == "":
 		s.list(w, r)
-	case !slash && (first == "view.css" || first == "view.js"):
+	case !slash && (first == "view.css" || first == "view.js" || first == "find.js"):
 		w.Header().Set("Cache-Control", "no-cache")
 		http.ServeFileFS(w, r, assets, "assets/"+first)
 	case !slash && first == "events":

@@ -64,11 +64,13 @@ type passage struct {
 	Source     string
 	Next       int
 	Tail       string
+	// whole is the text before it was cut.
+	whole string
 }
 
 // passageOf cuts a text. source is the address of the whole text.
 func passageOf(text, source string) passage {
-	var p passage
+	p := passage{whole: text}
 	if len(text) > headBytes+tailBytes+moreBytes/4 {
 		cut := runeStart(text, headBytes)
 		end := runeStart(text, len(text)-tailBytes)
