@@ -50,7 +50,8 @@ tasks.system and tasks.columns stay. A mixture is also reported by source.
 
 With --model, a checkpoint folder takes the place of the embedded model; several are compared.
 Without it, the policy of the job is evaluated, for example a vLLM server with new weights. To compare
-with an earlier result, save it with --json and name the file with --against.
+with an earlier result, save it with --json and name the file with --against. Only tasks with the same
+prompt, ground truth and columns are compared; their system prompts may differ.
 
 It also prints how often the majority vote is right. With --keep-search and a value model in Python,
 it prints the same for the answer with the highest estimate, and for the node that a search returns.

@@ -6,6 +6,7 @@ import (
 	"focus/cmd/internal/cli/evaluate"
 	"focus/cmd/internal/training"
 	"focus/dataset"
+	"focus/internal/task/taskcontent"
 	"focus/internal/text/figures"
 	"focus/rollout"
 	"focus/search"
@@ -14,6 +15,7 @@ import (
 // evaluatedTree has what a run says about one task.
 type evaluatedTree struct {
 	figures.Task
+	content taskcontent.Content
 	// counted has the rollouts that count.
 	counted    []*dataset.Entry
 	candidates []evaluate.Candidate
@@ -43,7 +45,7 @@ func readTrees(dir string, above float64, rows *training.Evaluated) (map[rollout
 	entries := map[rollout.RolloutID]*dataset.Entry{}
 	for _, p := range parts {
 		for _, t := range p.Trees {
-			trees[t.ID] = &evaluatedTree{}
+			trees[t.ID] = &evaluatedTree{content: t.Content}
 		}
 		for i := range p.Rollouts {
 			e := &p.Rollouts[i]

@@ -93,6 +93,7 @@ func (e *evaluation) tasks(o evalOptions, rows *training.Evaluated) ([]evaluate.
 	for i, t := range e.all {
 		out[i] = t.Task
 		if tree := trees[t.tree]; tree != nil {
+			out[i].Content = tree.content
 			out[i].Unfinished = tree.Unfinished()
 			out[i].Searched, out[i].HasUnscored = o.keepSearch, tree.hasUnscored
 			for _, one := range tree.counted {

@@ -15,6 +15,7 @@ import (
 
 	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
+	"focus/internal/text/figures"
 )
 
 // plainEvery is the time between two lines of progress if the output is not a terminal.
@@ -112,7 +113,7 @@ func progressParts(p *pace) []string {
 		parts = append(parts, "ETA "+clock(eta))
 	}
 	if now.Scored > 0 {
-		parts = append(parts, fmt.Sprintf("reward %.3f", mean(now.Reward, now.Scored)))
+		parts = append(parts, "reward "+figures.Mean(mean(now.Reward, now.Scored)))
 	}
 	if s := causes(now.Failures); s != "" {
 		parts = append(parts, "failures "+s)

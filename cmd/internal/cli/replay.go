@@ -12,6 +12,7 @@ import (
 	"focus/dataset"
 	"focus/internal/fault/notice"
 	"focus/internal/fault/secret"
+	"focus/internal/text/figures"
 	"focus/internal/turn/content"
 	"focus/rollout"
 )
@@ -102,7 +103,7 @@ func writeReplay(w io.Writer, end rollout.State, text func([]rollout.TokenID) st
 		}
 		fmt.Fprintf(&b, "%s: %s", answerer, counted(t.Transition.ToolCalls, "tool call"))
 		if r := t.Transition.Reward; r != nil {
-			fmt.Fprintf(&b, ", reward %g", *r)
+			fmt.Fprintf(&b, ", reward %s", figures.Exact(*r))
 		}
 		if f := t.Transition.Failure; f != nil {
 			fmt.Fprintf(&b, ", %s", safe(f.Error()))
@@ -115,7 +116,7 @@ func writeReplay(w io.Writer, end rollout.State, text func([]rollout.TokenID) st
 	}
 	fmt.Fprintf(&b, "end: %s", end.Reason())
 	if r, ok := end.Reward(); ok {
-		fmt.Fprintf(&b, ", reward %g", r)
+		fmt.Fprintf(&b, ", reward %s", figures.Exact(r))
 	}
 	if end.Failure != nil {
 		fmt.Fprintf(&b, ", %s", safe(end.Failure.Error()))

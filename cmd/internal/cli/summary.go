@@ -125,7 +125,7 @@ func meanRewardText(t tally.Tally) string {
 		return "no mean: it leaves out every rollout that has a reward"
 	}
 	won := t.Successes.OrAboveZero(t.Solved, t.Scored)
-	return fmt.Sprintf("mean %.3f; above %g in %d of %d rollouts (%s)%s", mean(t.Reward, t.Scored), won.Above, won.Count, t.Scored, percent(won.Count, t.Scored),
+	return fmt.Sprintf("mean %s; above %g in %d of %d rollouts (%s)%s", figures.Mean(mean(t.Reward, t.Scored)), won.Above, won.Count, t.Scored, percent(won.Count, t.Scored),
 		figures.EstimateRemark(t.Stops[rollout.StopLot]))
 }
 
@@ -151,7 +151,7 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("  "+name, "%s", rewardText(s.Rewards[name]))
 	}
 	if u := s.UnusedEnvReward; u.NotZero > 0 {
-		line("  env", "not counted: mean %.3f of %s", mean(u.Sum, u.Scored), counted(u.Scored, "rollout"))
+		line("  env", "not counted: mean %s of %s", figures.Mean(mean(u.Sum, u.Scored)), counted(u.Scored, "rollout"))
 	}
 	if text := s.LeftOut().Describe(s.SolvedTasks.Unfinished); text != "" && s.WithScore() > 0 {
 		line("left out", "of the mean: %s", text)
@@ -159,7 +159,7 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, name := range slices.Sorted(maps.Keys(s.Agents)) {
 		c := s.Agents[name]
 		if c.Scored > 0 {
-			line("agent", "%q: mean reward %.3f in %s", name, mean(c.Sum, c.Scored), counted(c.Scored, "rollout"))
+			line("agent", "%q: mean reward %s in %s", name, figures.Mean(mean(c.Sum, c.Scored)), counted(c.Scored, "rollout"))
 		} else {
 			line("agent", "%q has scores, but took no turn", name)
 		}
@@ -199,10 +199,10 @@ func PrintSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if late := s.Starts; late.Groups > 0 {
 		root := "no rollout from the root has a reward"
 		if n := s.Scored - late.Scored; n > 0 {
-			root = fmt.Sprintf("from the root, it is %.3f in %s", mean(s.Reward-late.Reward, n), counted(n, "rollout"))
+			root = fmt.Sprintf("from the root, it is %s in %s", figures.Mean(mean(s.Reward-late.Reward, n)), counted(n, "rollout"))
 		}
-		line("late starts", "%s began after %.1f given turns on average, with mean reward %.3f; %s",
-			counted(late.Groups, "group"), mean(float64(late.Turns), late.Groups), mean(late.Reward, late.Scored), root)
+		line("late starts", "%s began after %.1f given turns on average, with mean reward %s; %s",
+			counted(late.Groups, "group"), mean(float64(late.Turns), late.Groups), figures.Mean(mean(late.Reward, late.Scored)), root)
 	}
 	if n := s.Starts.Skipped; n > 0 {
 		line("no start", "%s began at the root; unreproduced.jsonl in the run says where their conversations differ", counted(n, "group"))

@@ -9,6 +9,7 @@ import (
 
 	"focus/internal/batch/tally"
 	"focus/internal/client/downloads"
+	"focus/internal/text/figures"
 	"focus/policy"
 )
 
@@ -63,7 +64,7 @@ func sourceText(t *tally.Tally) string {
 	reward := "no reward"
 	if t.Scored > 0 {
 		won := t.Successes.OrAboveZero(t.Solved, t.Scored)
-		reward = fmt.Sprintf("mean reward %.3f, above %g in %s", mean(t.Reward, t.Scored), won.Above, percent(won.Count, t.Scored))
+		reward = fmt.Sprintf("mean reward %s, above %g in %s", figures.Mean(mean(t.Reward, t.Scored)), won.Above, percent(won.Count, t.Scored))
 	}
 	return fmt.Sprintf("%s, %s; %d truncated, %d failed", counted(t.Finished, "rollout"), reward, t.TruncatedRollouts(), t.Failed)
 }
@@ -87,7 +88,7 @@ func replicaText(s policy.Server) string {
 func rewardText(r tally.RewardCount) string {
 	text := "no values"
 	if r.Scored > 0 {
-		text = fmt.Sprintf("mean %.3f of %d rollouts", r.Sum/float64(r.Scored), r.Scored)
+		text = fmt.Sprintf("mean %s of %d rollouts", figures.Mean(r.Sum/float64(r.Scored)), r.Scored)
 	}
 	if r.Weight != 1 {
 		text += fmt.Sprintf(", weight %g", r.Weight)

@@ -141,7 +141,7 @@ func printGroup(w io.Writer, g *dataset.GroupLine, solvedAbove float64) error {
 	}
 	reward := "no reward"
 	if scored > 0 {
-		reward = fmt.Sprintf("reward mean %.3f, above %g in %d", sum/float64(scored), solvedAbove, figures.Successes(0, successes, scored))
+		reward = fmt.Sprintf("reward mean %s, above %g in %d", figures.Mean(sum/float64(scored)), solvedAbove, figures.Successes(0, successes, scored))
 	}
 	if n := len(g.Rewards) - scored - g.Failed; n > 0 && scored+len(g.Apart) > 0 {
 		reward += fmt.Sprintf(", %d left out", n)

@@ -9,6 +9,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/batch/tally"
+	"focus/internal/task/taskcontent"
 	"focus/internal/text/figures"
 )
 
@@ -19,6 +20,8 @@ type Task struct {
 	Source string `json:"source,omitempty"`
 	// Problem is the same for tasks that ask the same.
 	Problem string `json:"problem"`
+	// Content tells whether another result has an equal task. It is zero if no rollout of the task has begun.
+	Content taskcontent.Content `json:"content,omitzero"`
 	// Difficulty is empty if it is not known.
 	Difficulty string `json:"difficulty,omitempty"`
 	// Scored counts the rollouts with a reward, and Solved those of them that solved the task.
@@ -91,7 +94,9 @@ type Result struct {
 	SolvedTasks tally.SolvedTasks `json:"solved_tasks,omitzero"`
 	// Difference is that to the first result of a report.
 	Difference *Difference `json:"difference,omitempty"`
-	Tasks      []Task      `json:"tasks"`
+	// Unequal counts the tasks that Difference leaves out, because that result has another content under their id.
+	Unequal int    `json:"tasks_with_other_content,omitempty"`
+	Tasks   []Task `json:"tasks"`
 }
 
 // Share is a number between 0 and 1.

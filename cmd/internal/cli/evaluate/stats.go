@@ -115,12 +115,14 @@ func (t Task) passAt(k int) *float64 {
 // compare sets the difference to an earlier result, over the problems that both have. It is nil if
 // there are none.
 func (r *Result) compare(earlier *Result) {
+	equal := pair(earlier.Tasks, r.Tasks)
+	r.Unequal = equal.unequal
 	before := map[string]problem{}
-	for _, p := range byProblem(earlier.Tasks) {
+	for _, p := range byProblem(equal.before) {
 		before[p.name] = p
 	}
 	var old, now []problem
-	for _, p := range byProblem(r.Tasks) {
+	for _, p := range byProblem(equal.now) {
 		if was, ok := before[p.name]; ok {
 			old, now = append(old, was), append(now, p)
 		}

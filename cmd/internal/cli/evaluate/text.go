@@ -11,6 +11,7 @@ import (
 
 	"focus/internal/batch/tally"
 	"focus/internal/fault/notice"
+	"focus/internal/text/figures"
 )
 
 // Report has the results of several models on the same tasks.
@@ -38,11 +39,16 @@ func (r *Report) SetWarnings(all []notice.Warning) {
 func (r *Report) Compare(warnings *notice.Channel) {
 	for i := range r.Results {
 		one := &r.Results[i]
+		one.Unequal = 0
 		if one.Difference = nil; i == 0 {
 			continue
 		}
 		first := &r.Results[0]
 		one.compare(first)
+		if one.Unequal > 0 {
+			warnings.WarnEach(notice.EvalBiased, fmt.Sprintf("%d of the %d tasks of %s have the same id as a task of %s, and another prompt, ground truth or column. They are not compared",
+				one.Unequal, len(one.Tasks), one.Model, first.Model))
+		}
 		switch d := one.Difference; {
 		case d == nil:
 			warnings.WarnEach(notice.EvalBiased, fmt.Sprintf("%s has no problem in common with %s, so there is no difference", one.Model, first.Model))
@@ -94,7 +100,7 @@ func (r Report) WriteText(w io.Writer) error {
 		}
 		reward := ""
 		if one.MeanReward != nil {
-			reward = fmt.Sprintf("%.3f", *one.MeanReward)
+			reward = figures.Mean(*one.MeanReward)
 		}
 		if row = append(row, reward); flawed {
 			row = append(row, fmt.Sprint(one.Cut), fmt.Sprint(one.Unscored+one.Failed))

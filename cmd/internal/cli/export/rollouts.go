@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/task/taskcontent"
 	"focus/rollout"
 )
 
@@ -64,13 +65,21 @@ type chooser struct {
 	counted sides
 	// best has the best sides so far, the best first.
 	best map[contest][]rank
+	// tasks numbers the different tasks.
+	tasks taskcontent.Numbering[taskName]
 }
 
 // contest is a task, and an agent if it has its own scores. [Choice].PerTask holds for each.
 type contest struct {
+	// task is a number of [chooser].tasks.
+	task  int
+	agent string
+}
+
+// taskName is what a run calls a task. A training can give the same one to tasks with another content.
+type taskName struct {
 	source string
-	task   rollout.TaskID
-	agent  string
+	id     rollout.TaskID
 }
 
 // rank has what decides between the sides of a contest.
@@ -146,7 +155,8 @@ func (c *chooser) offer(t *dataset.TreeEntry, one candidate) {
 		c.take(one.side)
 		return
 	}
-	of := contest{t.Source, t.Task, one.agent}
+	task, _ := c.tasks.Of(taskName{t.Source, t.Task}, t.Content)
+	of := contest{task, one.agent}
 	best := c.best[of]
 	own := rank{one.Scored, one.Reward, one.ID, one.place}
 	at := sort.Search(len(best), func(i int) bool { return own.beats(best[i]) })

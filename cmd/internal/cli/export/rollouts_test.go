@@ -19,6 +19,7 @@ func epochs(t *testing.T, edit func(group int, tree *dataset.Tree), agents ...st
 	dir := t.TempDir()
 	require.NoError(t, viewtest.Run{
 		ID: "0123456789", Tasks: 15, Size: 5, ShardBytes: 1, Agents: agents,
+		Text:   func(group, _ int) [4]string { return [4]string{fmt.Sprint("Add ", group%3), "I add.", "3", "It is 3."} },
 		Reward: func(group, member int) float64 { return float64((group*7+member*3)%11 - 5) },
 		Edit: func(group int, tree *dataset.Tree) {
 			tree.Task.ID = rollout.TaskID(fmt.Sprint("task-", group%3))
@@ -29,6 +30,13 @@ func epochs(t *testing.T, edit func(group int, tree *dataset.Tree), agents ...st
 	require.NoError(t, err)
 	require.Len(t, run.Manifest.Pairs(), 15)
 	return run
+}
+
+func TestTasksWithOneIDAndAnotherGroundTruthAreChosenApart(t *testing.T) {
+	run := epochs(t, func(group int, tree *dataset.Tree) { tree.Task.Truth = fmt.Append(nil, min(1, group/3)) })
+	chosen, err := Choose(run, Choice{PerTask: 1})
+	require.NoError(t, err)
+	require.Equal(t, 6, chosen.Rollouts, "each of three ids has two ground truths")
 }
 
 // bestRows sorts all rows of each task and agent, and returns the first ones.
