@@ -2,6 +2,7 @@ package view
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
 	"net"
@@ -71,9 +72,13 @@ func (s *Server) fits(key string) bool {
 	return subtle.ConstantTimeCompare([]byte(key), []byte(s.cfg.Key)) == 1
 }
 
-// cookie returns a name of its own for each server, because a browser sends the cookies of all ports of a
-// host to each of them.
-func (s *Server) cookie() string { return "focus-" + s.name }
+// cookie returns a name of its own for each key, because a browser sends the cookies of all ports of a host to each
+// of them. A server that starts again with the same key thus finds its cookie. Only those who get the cookie see its
+// name, and they have the key.
+func (s *Server) cookie() string {
+	sum := sha256.Sum256([]byte(s.cfg.Key))
+	return "focus-" + hex.EncodeToString(sum[:4])
+}
 
 func (s *Server) knownHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {

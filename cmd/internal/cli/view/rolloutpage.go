@@ -51,6 +51,8 @@ type rolloutPage struct {
 	DiffTurn, DiffToken int
 	// DiffID is the id of that place on the page.
 	DiffID string
+	// form is the query of the page's address.
+	form url.Values
 }
 
 // column is one of the rollouts on the page.
@@ -210,7 +212,7 @@ func (s *Server) headOf(a *asked, at place, mine []*dataset.Sample) rolloutPage 
 	p := rolloutPage{
 		page: s.page(a, "rollout "+string(at.entry().ID)), Tree: at.tree().ID, Decoded: a.tok != nil,
 		Find: form.Get("q"), Order: form.Get("sort"), HasFolds: slices.ContainsFunc(mine, hasFoldTurns),
-		Label: a.Label(at.tree()), Truth: truthOf(mine[0]), This: columnOf(at, mine),
+		Label: a.Label(at.tree()), Truth: truthOf(mine[0]), This: columnOf(at, mine), form: form,
 	}
 	return p
 }
@@ -332,6 +334,12 @@ func siblingsOf(at, beside place) (all []sibling) {
 // To returns the address of a rollout, with the state of this page. More pairs replace values of it.
 func (p rolloutPage) To(id any, pairs ...string) string {
 	v := url.Values{}
+	// Another colour or the notes of the same rollout keep what the reader has chosen, also if this page does not use it.
+	for _, key := range []string{"with", "in", "colour"} {
+		if p.form.Get(key) != "" && fmt.Sprint(id) == string(p.This.ID) {
+			v.Set(key, p.form.Get(key))
+		}
+	}
 	if p.Colour != p.Colours[0] {
 		v.Set("colour", p.Colour)
 	}

@@ -35,18 +35,19 @@ type Config struct {
 type Server struct {
 	http.Handler
 	cfg  Config
-	name string
 	runs []*run
 	// evaluations has the runs that the evaluations of a training lead to.
 	evaluations evaluationRuns
 	searches    searches
 	// closing is closed to end the streams of events.
 	closing chan struct{}
+	// streams has a reader for each open stream of events.
+	streams sync.RWMutex
 }
 
 // New returns a server. Close it after the last request.
 func New(cfg Config) (*Server, error) {
-	s := &Server{cfg: cfg, name: NewKey()[:8], closing: make(chan struct{})}
+	s := &Server{cfg: cfg, closing: make(chan struct{})}
 	var errs []error
 	names := called(cfg.Runs)
 	for i, dir := range cfg.Runs {
@@ -63,9 +64,6 @@ func New(cfg Config) (*Server, error) {
 	s.Handler = s.guard(http.HandlerFunc(s.route))
 	return s, nil
 }
-
-// Stop ends the streams of events, so that an HTTP server can shut down. Call it once.
-func (s *Server) Stop() { close(s.closing) }
 
 // Close waits until no run is read any more.
 func (s *Server) Close() {
@@ -95,7 +93,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case first == "":
 		s.list(w, r)
-	case !slash && (first == "view.css" || first == "view.js" || first == "find.js"):
+	case !slash && (first == "view.css" || first == "view.js" || first == "find.js" || first == "live.js"):
 		w.Header().Set("Cache-Control", "no-cache")
 		http.ServeFileFS(w, r, assets, "assets/"+first)
 	case !slash && first == "events":

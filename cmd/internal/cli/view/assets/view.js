@@ -1,5 +1,5 @@
 "use strict";
-// Keys, live updates, long texts and the numbers of a token. Everything else works without this file.
+// Keys, long texts and the numbers of a token. Everything else works without this file and live.js.
 const root = document.body.dataset.root, run = document.body.dataset.run;
 const $ = (selector, from = document) => from.querySelector(selector);
 
@@ -29,11 +29,35 @@ const nextColour = () => {
 	const all = [...document.querySelectorAll(".colour")];
 	if (all.length) follow(all[(all.findIndex((a) => a.ariaCurrent) + 1) % all.length]);
 };
+// The way up leads to the table that the reader came from, with its query, tab, order and page. The tab remembers that
+// table. If somebody has sent the address of a rollout, only its query and its order are known.
+const up = $("#up"), isTable = !!$("#q");
+const tables = (() => {
+	try {
+		return sessionStorage;
+	} catch {
+		return null; // a page in a frame, as in a notebook, may have no storage
+	}
+})();
+const tableOf = (link) => {
+	const table = new URL(link.href), asked = new URLSearchParams(location.search);
+	const last = tables?.getItem(table.pathname), query = asked.get("q"), order = asked.get("sort");
+	if (typeof last === "string" && (!query || query === new URLSearchParams(last).get("q")?.trim())) return table.pathname + last;
+	if (query) table.searchParams.set("q", query);
+	if (order) {
+		table.searchParams.set("sort", order);
+		table.searchParams.set("show", "rollouts");
+	}
+	return table;
+};
+if (up && isTable) tables?.setItem(up.pathname, location.search);
+else if (up) up.href = tableOf(up);
+const goUp = () => follow(isTable ? $("#training") : up);
 const help = () => $("#keys").showModal();
 const keys = {
 	j: () => move(1), k: () => move(-1), "[": () => sibling(-1), "]": () => sibling(1), n: () => follow($("#next")), p: () => follow($("#prev")),
-	t: () => follow($("#tree") ?? $("tr.at a[href^='tree/']")), c: nextColour, o: () => follow($(".show:not([aria-current])")), x: () => follow($(".sib")), u: () => follow($(".top nav a:nth-of-type(2)")),
-	"/": () => $("#q") ? $("#q").focus() : follow($(".top nav a:nth-of-type(2)")), "?": help,
+	t: () => follow($("#tree") ?? $("tr.at a[href^='tree/']")), c: nextColour, o: () => follow($(".show:not([aria-current])")), x: () => follow($(".sib")), u: goUp,
+	"/": () => $("#q") ? $("#q").focus() : goUp(), "?": help,
 };
 addEventListener("keydown", (e) => {
 	if (e.ctrlKey || e.altKey || e.metaKey || e.target.closest("input, textarea, select, dialog")) return;
@@ -109,61 +133,3 @@ addEventListener("click", async (e) => {
 	for (const part of parts) if (part.tagName === "A") part.href = new URL(part.getAttribute("href"), link.href).href;
 	link.replaceWith(...parts);
 });
-
-// Live updates: the numbers change, and the tables only when the reader asks for new rows.
-const fresh = $("#fresh");
-let version;
-const changed = async (all) => {
-	const now = all[run];
-	if (!now) return location.replace(root); // the job has started, and now the run has its own name
-	// The page has a part of a run that has ended. It waits for the rest, unless the reader is writing a query.
-	const loading = "loading" in fresh.dataset;
-	if (loading && now.ready && document.activeElement !== $("#q")) return location.reload();
-	if (now.version === version) return;
-	const first = version === undefined;
-	version = now.version;
-	if (first && now.rollouts === Number(fresh.dataset.rollouts)) return;
-	const more = now.rollouts - fresh.dataset.rollouts;
-	if (more > 0 && fresh.dataset.rollouts === "0" && document.activeElement !== $("#q")) return location.reload(); // nobody reads an empty table
-	const address = new URL(location.href);
-	address.searchParams.set("fresh", "");
-	address.searchParams.delete("after");
-	const answer = await fetch(address);
-	if (!answer.ok) return;
-	const text = await answer.text();
-	// What is read below must not move.
-	const below = fresh.nextElementSibling, top = below.getBoundingClientRect().top;
-	const opened = $("#more")?.open;
-	const scrolled = ["#workers", "#alarms"].map((id) => [id, $(id)?.scrollTop]);
-	fresh.innerHTML = text;
-	$("main > #below").replaceWith($("#below", fresh)); // the timings stand after the table
-	if (opened) $("#more").open = true;
-	for (const [id, offset] of scrolled) $(id)?.scrollTo({ top: offset, behavior: "instant" });
-	if (top < innerHeight / 2) scrollBy({ top: below.getBoundingClientRect().top - top, behavior: "instant" });
-	if (more <= 0 || (loading && !now.ready)) return;
-	let news = $("#news");
-	if (!news) {
-		news = Object.assign(document.createElement("button"), { id: "news", type: "button", onclick: () => location.reload() });
-		document.body.append(news);
-	}
-	news.textContent = loading ? "loaded: show all" : `${more} new: show`;
-};
-// One tab holds the stream and passes its events on, because a browser opens only six connections to a server.
-const listen = () => {
-	const others = new BroadcastChannel("focus" + new URL(root, location.href).pathname);
-	others.onmessage = (e) => changed(e.data);
-	const poll = async () => {
-		const answer = await fetch(root + "events?once").catch(() => null);
-		if (answer?.ok) changed(await answer.json());
-	};
-	poll();
-	if (!navigator.locks) return setInterval(poll, 5000);
-	navigator.locks.request("focus-events" + new URL(root, location.href).pathname, () => new Promise(() => {
-		new EventSource(root + "events").onmessage = (e) => {
-			const all = JSON.parse(e.data);
-			others.postMessage(all);
-			changed(all);
-		};
-	}));
-};
-if (fresh) listen();

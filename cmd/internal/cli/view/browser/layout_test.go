@@ -53,7 +53,7 @@ func TestTheTimingsBelowTheTableAreUpdated(t *testing.T) {
 	dir := made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 1, Size: 1, Open: true})
 	base, ctx := serve(t, dir), browser(t)
 	do(t, ctx, chromedp.Navigate(base+"aaaa/"))
-	until(t, ctx, `version`) // the page has had its first event
+	until(t, ctx, `newest`) // the page has had its first event
 	p := rundir.Progress{Elapsed: 20}
 	p.Seconds.Rollouts = 1
 	p.Seconds.Mean.Reward = 9

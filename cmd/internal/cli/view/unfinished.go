@@ -1,0 +1,56 @@
+package view
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"focus/dataset"
+	"focus/rollout"
+)
+
+// WasKilled reports whether the job has ended without closing its run.
+func (s *snapshot) WasKilled() bool { return !s.Running && s.Manifest.State == dataset.StateOpen }
+
+// WasStopped reports whether the job has closed its run before all its tasks were played. A trainer decides by
+// itself when its run ends, so that run lacks nothing.
+func (s *snapshot) WasStopped() bool {
+	return !s.Running && !s.Driven && s.Manifest.State == dataset.StateStoppedEarly
+}
+
+// LiveMeanReward returns the mean reward as the job's line of progress prints it. It is empty before the first reward.
+func (p *runPage) LiveMeanReward() string {
+	last := p.Run.Last
+	if last.Scored == 0 {
+		return ""
+	}
+	return strconv.FormatFloat(last.Reward/float64(last.Scored), 'f', 3, 64)
+}
+
+// UnwrittenGroups counts the groups that the trainer got in the steps that the query names, and that no shard has.
+// A step is on the curves at once, but its rollouts can be read only when their shard is closed.
+func (p *runPage) UnwrittenGroups() int {
+	terms := slices.DeleteFunc(strings.Fields(p.Find), func(term string) bool { return !strings.HasPrefix(term, "step:") })
+	if len(terms) == 0 || !p.Run.Ready() || len(p.Run.Damaged) > 0 {
+		return 0
+	}
+	steps, err := dataset.ParseTrainingQuery(strings.Join(terms, " "), p.Run.Training.Uses)
+	if err != nil {
+		return 0 // the page shows the error
+	}
+	missing := map[rollout.TreeID]bool{}
+	// A term about steps looks only at the id of a rollout's tree.
+	part, entry := &dataset.Part{Trees: make([]dataset.TreeEntry, 1)}, &dataset.Entry{}
+	for tree, use := range p.Run.Training.Uses {
+		part.Trees[0].ID = tree
+		if use.Dropped == "" && !use.RolledBack && steps.Match(part, entry) {
+			missing[tree] = true
+		}
+	}
+	for _, written := range p.Run.Parts {
+		for i := range written.head.Trees {
+			delete(missing, written.head.Trees[i].ID)
+		}
+	}
+	return len(missing)
+}
