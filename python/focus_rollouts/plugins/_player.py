@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import itertools
 import math
 import os
@@ -23,6 +24,7 @@ from . import _workers
 from ._evaluations import Evaluated, EvaluationLog
 from ._jobfile import JobFile
 from ._metrics import HAND_OVER, handing_over
+from ._origins import Origins
 from ._starts import Starts
 
 # A job gets more tasks than its trainer needs, because some are skipped or dropped. It does not get all that it could
@@ -95,6 +97,7 @@ class Player:
         self._starts = Starts(self.out) if file.starts or file.credits_in_python else None
         self._warned: list[tuple[str, str]] = []  # The code and the text of each warning so far.
         self.evaluations = EvaluationLog()
+        self.origins = Origins()
         self._evaluated: Evaluated | None = None  # The newest evaluation, to which more batches may be added.
         self._set_name: str | None = None  # The name of the tasks, within the block of `evaluating`.
 
@@ -145,6 +148,8 @@ class Player:
             first_keys = {**keys, "policy.model": adapter} if adapter else keys
             self._running[name] = _Running(self._start(name, first_keys, version, state, groups), keys)
             self._warn_at_start(name)
+        if name == "train":
+            self.origins.reach(version)
         running = self._running[name]
         running.borrowed = not weights
         if running.version != version and weights:
@@ -279,7 +284,8 @@ class Player:
         step_offset = 1 if name == "train" else 0
 
         def start(more: Mapping[str, object], state: Mapping[str, Any] | None) -> _TrainersJob:
-            return _TrainersJob(
+            start_job = functools.partial(
+                _TrainersJob,
                 self.trainer,
                 self.variables,
                 step_offset,
@@ -291,6 +297,7 @@ class Player:
                 program=self._program,
                 **workers,
             )
+            return self.origins.start(out, version, start_job) if name == "train" else start_job()
 
         job = self._with_enough_tasks(start, state, groups) if groups else start({}, state)
         if name == "train":

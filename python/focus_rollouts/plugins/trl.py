@@ -264,6 +264,7 @@ class FocusTrainer(RowsTrainer):
         if self._pack_tokens != 0:  # An earlier evaluation has seen the model before `train` replaced its kernels.
             self.pack_proof = None
         self._player.evaluations.use(None)  # This training gets a new run.
+        self._player.origins.load(folder or None)
         Internals(self).buffered_inputs = None
         if folder and self._own_tasks and self.accelerator.is_main_process:
             self._after = json.loads(pathlib.Path(folder, _STATE).read_text())
@@ -284,9 +285,12 @@ class FocusTrainer(RowsTrainer):
             self._all_ranks.close()
 
     def _before_checkpoint(self, output_dir: str) -> None:
-        if self._own_tasks and self.accelerator.is_main_process:
-            folder = pathlib.Path(output_dir, f"{PREFIX_CHECKPOINT_DIR}-{self.state.global_step}")
-            folder.mkdir(parents=True, exist_ok=True)
+        if not self.accelerator.is_main_process:
+            return
+        folder = pathlib.Path(output_dir, f"{PREFIX_CHECKPOINT_DIR}-{self.state.global_step}")
+        folder.mkdir(parents=True, exist_ok=True)
+        self._player.origins.save(folder)
+        if self._own_tasks:
             # After a resume, TRL repeats a generation that was not trained to its end. The job's state from before that
             # generation is then saved.
             (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
