@@ -121,7 +121,7 @@ func (v *viewTokenizers) add(c *cobra.Command, model string) error {
 		return err
 	}
 	v.known = append(v.known, tok)
-	for _, dir := range v.runs {
+	for _, dir := range view.Folders(v.runs) {
 		if about, err := rundir.Read(dir); err == nil && about.Policy.TokenizerHash != tok.Hash() {
 			c.PrintErrf("--tokenizer %s is not used for %s, which was not made with it\n", model, dir)
 		}
@@ -137,7 +137,7 @@ func (v *viewTokenizers) byHash(hash string) view.Tokenizer {
 			return tok
 		}
 	}
-	tok := findTokenizer(hash, v.runs...)
+	tok := findTokenizer(hash, view.Folders(v.runs)...)
 	if tok == nil {
 		return nil
 	}

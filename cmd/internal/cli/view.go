@@ -51,11 +51,15 @@ func viewCommand() *cobra.Command {
 	var open bool
 	var parent int
 	c := &cobra.Command{
-		Use:   "view RUN…",
+		Use:   "view FOLDER…",
 		Short: "Show runs in a browser: trajectories, tokens, trees and context compaction",
 		Long: `View serves a local web page about one or more runs, also while they run: the rewards of each
 task, what the model wrote, its tokens coloured by advantage or logprob, search trees, folds,
 and two runs side by side.
+
+A FOLDER is a run, or has runs up to three levels below it. Several runs open as a list, which also gets
+the runs that begin later. The runs train-N of a training are one page, however often it has restarted,
+also if you name only one of them. Its curves and figures leave out the steps that a rollback has undone.
 
 Only this machine can reach the page, and only with the key in the printed address. To see it from
 another machine, forward the port with ssh -L 8090:127.0.0.1:8090, or give --host-name if a proxy
@@ -64,7 +68,7 @@ one each time, unless the environment variable FOCUS_VIEW_KEY has one, which is 
 
 View looks for the tokenizer of a run in the folder that the run names, and in the Hugging Face cache.
 If it is elsewhere, name it with --tokenizer. Without it, the messages are shown and not the tokens.`,
-		Example: "  focus view runs/quickstart\n  focus view runs/a runs/b",
+		Example: "  focus view runs/quickstart\n  focus view runs/a runs/b\n  focus view out/focus",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return refused(errors.New("name the folder of at least one run"))

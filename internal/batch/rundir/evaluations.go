@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -53,6 +52,9 @@ type Evaluation struct {
 // plug-in beside the training's. A run can come from anybody, so it must not lead to any other folder.
 var evaluationRun = lazyregexp.New(`^(` + evaluationsFolder + `/[0-9]+|\.\./(eval|val)(-[^/\\]+)?-[0-9]+)$`)
 
+// IsEvaluationName reports whether a plug-in gives this name to a run with its evaluations.
+func IsEvaluationName(name string) bool { return evaluationRun.MatchString("../" + name) }
+
 // Folder returns the folder with the rollouts of an evaluation of the run in dir. It returns false if they are not
 // kept, or no longer.
 func (e Evaluation) Folder(dir string) (string, bool) {
@@ -68,12 +70,12 @@ func (e Evaluation) Folder(dir string) (string, bool) {
 	return folder, err == nil
 }
 
-// Query selects the rollouts of the evaluation in their run.
-func (e Evaluation) Query() string {
-	if e.Draws == [2]int{} {
-		return ""
-	}
-	return fmt.Sprintf("draw:>=%d draw:<=%d", e.Draws[0], e.Draws[1])
+// SharesRun reports whether the run with its rollouts can also have other evaluations.
+func (e Evaluation) SharesRun() bool { return e.Draws != [2]int{} }
+
+// HasDraw reports whether a group of that run belongs to the evaluation.
+func (e Evaluation) HasDraw(draw int) bool {
+	return !e.SharesRun() || draw >= e.Draws[0] && draw <= e.Draws[1]
 }
 
 // AppendTo adds the evaluation to the run in dir, in one write. Call it from one goroutine at a time.
@@ -115,11 +117,11 @@ func (t Training) stepsBefore(e Evaluation) (int, bool) {
 	if next >= 0 {
 		return t.Steps[next].Number - 1, true
 	}
-	if last, known := t.Uses[e.After]; known {
-		return last.Step, !last.RolledBack
+	if last := slices.IndexFunc(t.Steps, func(s Step) bool { return slices.Contains(s.Taken, e.After) }); last >= 0 {
+		return t.Steps[last].Number, true
 	}
 	if e.After != "" {
-		return 0, false // output.max_mib has cost steps.jsonl that batch
+		return 0, false // that batch was rolled back, or output.max_mib has cost steps.jsonl its line
 	}
 	// The trainer has started anew and has no batch yet, so only the version tells where it is.
 	next = slices.IndexFunc(t.Steps, func(s Step) bool { return s.Version == e.Version })

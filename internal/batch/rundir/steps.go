@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,6 +51,12 @@ const RolledBack = "rolled-back"
 // tasks that it plays anew.
 const Epochs = 1 << 26
 
+// LifeOfDraw returns the life of the training in which a group with this draw began.
+func LifeOfDraw(draw int) int { return draw >> 36 }
+
+// IsAcrossUpdates reports whether an asynchronous trainer has asked for the group with this draw.
+func IsAcrossUpdates(draw int) bool { return draw&(1<<35) != 0 }
+
 // AppendTo adds the step to the run in dir, in one write. Call it from one goroutine at a time.
 func (s Step) AppendTo(dir string, sizeLimit SizeLimit) error {
 	f := sizeLimit.log(dir, stepsName)
@@ -62,6 +67,8 @@ func (s Step) AppendTo(dir string, sizeLimit SizeLimit) error {
 type Training struct {
 	// Steps are the batches without those that were rolled back.
 	Steps []Step
+	// Undone are the batches that were rolled back.
+	Undone []Step
 	// Uses has each tree that a step names. Older runs name none.
 	Uses map[rollout.TreeID]dataset.Use
 	file fs.FileInfo
@@ -84,71 +91,107 @@ func ReadTraining(dir string, last Training) (Training, error) {
 	if err != nil {
 		return Training{}, err
 	}
-	t := Training{Uses: map[rollout.TreeID]dataset.Use{}, file: file}
+	var log stepLog
 	for line := range bytes.Lines(text) {
 		var s Step
 		if json.Unmarshal(line, &s) == nil {
-			t.add(s)
+			log.add(s)
 		}
 	}
+	t := Training{file: file}
+	t.Steps, t.Undone = log.divide()
+	t.Uses = UsesOf(t.Steps, t.Undone)
 	return t, nil
 }
 
-func (t *Training) add(s Step) {
-	if n := len(t.Steps); n > 0 && s.Life < t.Steps[n-1].Life {
+// UsesOf returns what a training did with each tree that its steps name. A tree that an asynchronous trainer has
+// trained again after a rollback has the step that stays.
+func UsesOf(steps, undone []Step) map[rollout.TreeID]dataset.Use {
+	uses := map[rollout.TreeID]dataset.Use{}
+	for i, s := range slices.Concat(undone, steps) {
+		isUndone := i < len(undone)
+		for _, tree := range s.Taken {
+			uses[tree] = dataset.Use{Step: s.Number, RolledBack: isUndone}
+		}
+		for tree, why := range s.Dropped {
+			uses[tree] = dataset.Use{Step: s.Number, Dropped: why, RolledBack: isUndone}
+			if why == RolledBack {
+				uses[tree] = dataset.Use{RolledBack: true}
+			}
+		}
+	}
+	return uses
+}
+
+// stepLog has all batches of a run. They form a tree, because a trainer can go back to any of its checkpoints.
+type stepLog struct {
+	all []Step
+	// parents has the index of the batch that was trained before each one, or -1.
+	parents []int
+}
+
+func (l *stepLog) add(s Step) {
+	parent := len(l.all) - 1
+	if parent >= 0 && s.Life < l.all[parent].Life {
 		return // a process wrote it after another one had taken over the run, so it rolls nothing back
 	}
 	s.Number = s.Updates + 1
 	if s.Updates == 1 && s.After == "" {
 		s.Number = 1 // no batch came before the update, so it has only loaded the first weights
 	}
-	if n := len(t.Steps); n > 0 {
-		last := t.Steps[n-1]
+	if parent >= 0 {
+		last := l.all[parent]
 		s.Number = last.Number
 		// Batches between the same two weight updates are one step of the training.
-		if last.Life != s.Life || last.Updates != s.Updates || last.Version != s.Version {
+		if last.Updates != s.Updates || last.Version != s.Version {
 			s.Number++
 		}
 		// The trainer has started again or loaded a checkpoint. If it was at step 7 and goes on from step 5,
 		// the trees of steps 6 and 7 are no longer in its weights.
 		if last.Life != s.Life {
-			t.rollBack(&s)
+			parent, s.Number = l.placeOf(s)
 		}
 	}
 	// Counting the updates is only a guess. A trainer may make several steps with one batch, or begin at a checkpoint.
 	if s.TrainerStep != nil {
 		s.Number = *s.TrainerStep
 	}
-	for _, tree := range s.Taken {
-		t.Uses[tree] = dataset.Use{Step: s.Number}
-	}
-	for tree, why := range s.Dropped {
-		t.Uses[tree] = dataset.Use{Step: s.Number, Dropped: why}
-		if why == RolledBack {
-			t.Uses[tree] = dataset.Use{RolledBack: true}
-		}
-	}
-	t.Steps = append(t.Steps, s)
+	l.all = append(l.all, s)
+	l.parents = append(l.parents, parent)
 }
 
-// rollBack lets the first step of a life take the place of the steps after its checkpoint. If the checkpoint
-// names no batch, as in older runs, those are the steps from the one with the same version on.
-func (t *Training) rollBack(first *Step) {
-	// i is the first step that is rolled back.
-	i := 1 + slices.IndexFunc(t.Steps, func(old Step) bool { return slices.Contains(old.Taken, first.After) })
-	if i == 0 {
-		i = slices.IndexFunc(t.Steps, func(old Step) bool { return old.Version == first.Version })
+// placeOf returns the parent and the number of the first batch of a life. It takes the place of the batch after its
+// checkpoint. If the checkpoint names no batch, as in older runs, that is the first one with the same version.
+func (l *stepLog) placeOf(first Step) (parent, number int) {
+	parent = slices.IndexFunc(l.all, func(old Step) bool { return slices.Contains(old.Taken, first.After) })
+	if parent >= 0 {
+		if next := slices.Index(l.parents, parent); next >= 0 {
+			return parent, l.all[next].Number
+		}
+		return parent, l.all[parent].Number + 1
 	}
-	if i < 0 || i == len(t.Steps) {
-		return
-	}
-	for _, old := range t.Steps[i:] {
-		for _, tree := range slices.AppendSeq(slices.Clip(old.Taken), maps.Keys(old.Dropped)) {
-			use := t.Uses[tree]
-			use.RolledBack = true
-			t.Uses[tree] = use
+	parent = len(l.all) - 1
+	number = l.all[parent].Number + 1
+	for i := parent; i >= 0; i = l.parents[i] {
+		if l.all[i].Version == first.Version {
+			parent, number = l.parents[i], l.all[i].Number
 		}
 	}
-	first.Number = t.Steps[i].Number
-	t.Steps = t.Steps[:i]
+	return parent, number
+}
+
+// divide returns the batches that lead to the last one, and the others.
+func (l *stepLog) divide() (steps, undone []Step) {
+	stays := make([]bool, len(l.all))
+	for i := len(l.all) - 1; i >= 0; i = l.parents[i] {
+		stays[i] = true
+	}
+	for i, s := range l.all {
+		if stays[i] {
+			steps = append(steps, s)
+		} else {
+			undone = append(undone, s)
+		}
+	}
+	return steps, undone
 }

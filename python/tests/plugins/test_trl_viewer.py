@@ -122,7 +122,11 @@ class ViewerTest(PluginTest):
         self.assert_steps("train-1", logged(trainer, "reward"))
         resumed = self.trainer(**config)
         resumed.train(str(self.dir / "checkpoint-2"))
-        self.assert_steps("train-2", {3: logged(resumed, "reward")[3]})
+        # The log of the checkpoint has the steps 1 and 2, and the first step 3 is undone.
+        self.assertNotEqual(logged(resumed, "reward")[3], logged(trainer, "reward")[3])
+        self.assert_steps("train-2", logged(resumed, "reward"))
+        first, second = (json.loads((self.dir / f"focus/train-{n}/origin.json").read_text()) for n in (1, 2))
+        self.assertEqual((second["after"], second["step"]), (first["id"], 2))
 
     def test_a_batch_of_several_steps_has_the_step_that_logs_its_reward(self) -> None:
         trainer = self.trainer(max_steps=6, steps_per_generation=2, num_iterations=2)
@@ -141,7 +145,7 @@ class ViewerTest(PluginTest):
         self.assert_rewards({line["trainer_step"]: line["mean_reward"] for line in self.lines()}, want)
         address = self.view()
         shown = {}
-        for link in links(read(address), address, r"~\d+/\?q="):
+        for link in links(read(address), address, r"^\.\./\w+~\d+/$"):
             page = read(link)
             step = int(re.findall(r"evaluation at step (\d+)", page)[0])
             shown[step] = mean_of_tasks(page)

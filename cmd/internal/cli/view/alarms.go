@@ -136,7 +136,7 @@ func (s *snapshot) flat() (never, always int) {
 		}
 		for i, t := range p.head.Trees {
 			switch {
-			case !t.ZeroSpread:
+			case !t.ZeroSpread || p.isHidden(int32(i)):
 			case solved[i]:
 				always++
 			default:

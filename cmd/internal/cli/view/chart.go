@@ -27,7 +27,12 @@ type curve struct {
 	// Grid has the height of each of Ys.
 	Grid   []float64
 	Strips []strip
+	// Restarts are those between firstStep and lastStep, which are the ends of a curve by step.
+	Restarts            []restartMark
+	firstStep, lastStep float64
 }
+
+const rewardOverTime = "Reward over time"
 
 // strip is a part of a curve that leads to its rollouts.
 type strip struct {
@@ -75,7 +80,7 @@ func curves(list []rundir.Progress) []curve {
 		// each is the least of over for one point, and all that for the whole run.
 		each, all float64
 	}{
-		{"Reward over time", "", func(p rundir.Progress) float64 { return p.Reward }, func(p rundir.Progress) float64 { return float64(p.Scored) }, minAveraged, minScored},
+		{rewardOverTime, "", func(p rundir.Progress) float64 { return p.Reward }, func(p rundir.Progress) float64 { return float64(p.Scored) }, minAveraged, minScored},
 		{"Sampled tokens", "/s", func(p rundir.Progress) float64 { return float64(p.Tokens) }, elapsed, 0, 0},
 		{"Finished rollouts", "/s", func(p rundir.Progress) float64 { return float64(p.Finished) }, elapsed, 0, 0},
 	} {

@@ -12,7 +12,6 @@ import (
 
 	"focus/dataset"
 	"focus/internal/batch/rundir"
-	"focus/internal/text/figures"
 )
 
 // comparePage shows two runs, or two evaluations, side by side.
@@ -41,36 +40,7 @@ type compared struct {
 	Summary dataset.Summary
 }
 
-func comparedOf(t target) compared {
-	if t.selection() == "" {
-		return compared{t, t.facts().sum}
-	}
-	return compared{t, summaryOf(t.Parts, t.query(), t.facts().sum.SolvedAbove)}
-}
-
-// summaryOf returns the numbers that the page shows for the groups that q selects. A success has a reward above `above`.
-func summaryOf(parts []*packed, q dataset.Query, above float64) dataset.Summary {
-	sum := dataset.Summary{SolvedAbove: above}
-	var reward, turns, forStopped float64
-	for _, p := range parts {
-		for _, g := range p.tasks(q) {
-			sum.Rollouts += g.Rollouts
-			sum.Scored += g.Scored
-			won := g.Above(above)
-			sum.Successes += won.Positive
-			forStopped += won.PositiveForStopped
-			sum.SampledTokens += g.SampledTokens
-			turns += g.MeanTurns * float64(g.Rollouts)
-			if g.Mean != nil {
-				reward += *g.Mean * float64(g.Scored)
-			}
-		}
-	}
-	sum.Successes = figures.Successes(sum.Successes, forStopped, sum.Scored)
-	sum.MeanReward = reward / float64(max(1, sum.Scored))
-	sum.MeanTurns = turns / float64(max(1, sum.Rollouts))
-	return sum
-}
+func comparedOf(t target) compared { return compared{t, t.facts().sum} }
 
 // Missing counts the scored rollouts of an evaluation that the files do not have.
 func (c compared) Missing() int {
@@ -81,11 +51,11 @@ func (c compared) Missing() int {
 }
 
 // Table returns the address of the side's table of tasks, from the list of runs.
-func (c compared) Table() string { return tableAddress(c.R, c.selection(), "") }
+func (c compared) Table() string { return c.R + "/" }
 
 // RolloutsOf returns the address of the side's rollouts of a task, from the list of runs.
 func (c compared) RolloutsOf(t dataset.TaskLine) string {
-	return tableAddress(c.R, strings.TrimSpace(taskQuery(t.Source, string(t.Task))+" "+c.selection()), showRollouts)
+	return tableAddress(c.R, taskQuery(t.Source, string(t.Task)), showRollouts)
 }
 
 // tableAddress returns the address of a table of a run, from the list of runs. query and show can be empty.

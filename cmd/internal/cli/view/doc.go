@@ -35,8 +35,22 @@
 // valuesteps.go colours a rollout by them. names.go turns stored ids and reasons into the words of a job, or into
 // plain ones. taskcolumns.go has the columns of a rollout's task, and remarks.go what its rewards have said.
 //
-// R is the beginning of the id of the run. R~N is the evaluation in line N of its evaluations.jsonl, and has the pages
-// of the run with its rollouts (evaluationruns.go).
+// R is the beginning of the id of the run. R~N is the evaluation in line N of its evaluations.jsonl, and has the same
+// pages with only its rollouts (evaluationruns.go). list.go has the list of runs.
+//
+// # Trainings
+//
+// catalog.go finds the runs in the folders that the user has named, and folder.go reads the small files of one. A run
+// that has ended costs a few calls of stat for each refresh. The runs train-N of a training are shown as one run:
+//
+//  1. lineage.go finds the run that each one continues: by the id in its origin.json, or else by the batch that its
+//     loaded state names, or else by the number of its first step. A run that begins with step 1 begins a training.
+//  2. course.go joins their steps and evaluations, without those that a rollback has undone. It does the same for a
+//     job that loads states within one run. restarts.go has the table and the marks of the restarts.
+//  3. Undone groups stay in the index, but are hidden from all tables and figures (hidden.go). They keep their pages,
+//     and the query is:rolled-back lists them.
+//  4. Two runs can have the same ids. So in train-3, unless it is the first run, each id of a tree, a rollout or an
+//     evaluation ends with the tag -3. Rows are read only through rows.go, which adds the tag.
 //
 // # Search
 //

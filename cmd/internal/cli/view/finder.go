@@ -97,13 +97,14 @@ func (f *finder) readBlock(at place) error {
 	wanted, members := f.blockOf(at)
 	indexOf := map[rollout.RolloutID]int{}
 	for _, i := range members {
-		indexOf[part.ids[i]] = i
+		indexOf[part.tagged(part.ids[i])] = i
 	}
 	var tree searchedTree
-	for rows, err := range f.RowsOfEach(part.head, members) {
+	for rows, err := range part.folder.rows.Load().RowsOfEach(part.head, members) {
 		if err := cmp.Or(err, f.Context().Err()); err != nil {
 			return err
 		}
+		rows = part.withTags(rows)
 		if len(tree.rows) > 0 && tree.rows[0][0].TreeID != rows[0].TreeID {
 			f.searchTree(tree, wanted)
 			tree = searchedTree{}

@@ -83,6 +83,7 @@ func (h *heldOut) draw() {
 		Grid: []float64{0, height(0.75), height(0.5), height(0.25), chartHeight},
 		Xs:   []string{"step " + count(h.First.Step), "step " + count(h.Last.Step)},
 	}
+	h.Curve.firstStep, h.Curve.lastStep = float64(h.First.Step), float64(h.Last.Step)
 	for i := range h.Points {
 		p := &h.Points[i]
 		margin := 0.0

@@ -29,20 +29,20 @@ func (s *snapshot) Stamp() string {
 		quiet = since.Truncate(silence / 2)
 	}
 	return fmt.Sprint(s.Measured.UnixNano(), s.Pairs, len(s.Parts), len(s.Damaged), len(s.Evaluations), len(s.Training.Steps),
-		len(s.Notices), s.Running, s.Manifest.State, s.Trouble != "", quiet)
+		len(s.Notices), len(s.Starts), s.Running, s.Manifest.State, s.Trouble != "", quiet)
 }
 
 // changes returns the state of each run by its name.
 func (s *Server) changes() map[string]change {
-	runs := map[string]*run{}
-	maps.Copy(runs, s.evaluations.named())
-	for i, name := range s.names() {
-		runs[name] = s.runs[i]
-	}
 	out := map[string]change{}
-	for name, r := range runs {
-		now := r.ready()
+	note := func(name string, now *snapshot) {
 		out[name] = change{now.Stamp(), now.Indexed(), now.Ready(), now.Running}
+	}
+	for name, e := range s.evaluations.named() {
+		note(name, e.ready())
+	}
+	for _, l := range s.listed() {
+		note(l.R, l.snapshot)
 	}
 	return out
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// metrics serves the last line of metrics.jsonl of each run to Prometheus.
+// metrics serves the last line of metrics.jsonl of each run to Prometheus. Of a training, that is its newest run.
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(collector{s})
@@ -29,19 +29,21 @@ func (c collector) Describe(chan<- *prometheus.Desc) {}
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	var files []rundir.File
 	var ids []rollout.RunID
-	for _, r := range c.runs {
+	runs := c.shown()
+	for _, r := range runs {
 		f := r.about()
 		files = append(files, f)
 		ids = append(ids, f.RunID)
 	}
 	for i, name := range namesOf(ids) {
-		c.runs[i].collect(out, prometheus.Labels{"run": name, "name": files[i].Name})
+		runs[i].collect(out, prometheus.Labels{"run": name, "name": files[i].Name})
 	}
 }
 
 // scraped is what the scrapes of a run remember.
 type scraped struct {
 	mu      sync.Mutex
+	dir     string
 	elapsed float64
 	rising  progress.Rising
 }
@@ -50,14 +52,16 @@ func (r *run) collect(out chan<- prometheus.Metric, ofRun prometheus.Labels) {
 	s := &r.scraped
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	last, _, err := rundir.LastProgress(r.dir) // the page of the run shows the error
+	dirs := r.dirs()
+	newest := dirs[len(dirs)-1]
+	last, _, err := rundir.LastProgress(newest) // the page of the run shows the error
 	if err == nil {
-		if last.Elapsed < s.elapsed {
+		if last.Elapsed < s.elapsed || newest != s.dir {
 			s.rising = progress.Rising{} // a new run has replaced it, so its counters do begin again
 		}
-		s.elapsed = last.Elapsed
+		s.elapsed, s.dir = last.Elapsed, newest
 	}
-	progress.Stored(r.dir, last, func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
+	progress.Stored(newest, last, func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
 		var keys, values []string
 		for i := 0; i+1 < len(labels); i += 2 {
 			keys = append(keys, labels[i])
@@ -72,11 +76,11 @@ func (r *run) collect(out chan<- prometheus.Metric, ofRun prometheus.Labels) {
 
 // about returns run.json. Unlike [run.look] it reads no file that grows with the run, unless run.json has no id.
 func (r *run) about() rundir.File {
-	f, _ := rundir.Read(r.dir) // the page of the run shows the error
+	f, _ := rundir.Read(r.first.dir) // the page of the run shows the error
 	if f.RunID != "" {
 		return f
 	}
-	if rows, err := dataset.Read(r.dir); err == nil {
+	if rows, err := dataset.Read(r.first.dir); err == nil {
 		f.RunID = rows.Manifest.RunID
 	}
 	return f

@@ -41,8 +41,9 @@ func TestAScrapeNamesRunsAsThePagesDo(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(onlyShards, rundir.RunName)))
 	s := unread(t, made(t, run), made(t, run), onlyShards, t.TempDir())
 	_, metrics := get(t, s, "/metrics")
-	require.Equal(t, []string{"01234567", "01234567-2", "abcdefgh", "4"}, s.names())
-	for _, name := range s.names() {
+	_, names := s.named()
+	require.Equal(t, []string{"01234567", "01234567-2", "abcdefgh", "4"}, names)
+	for _, name := range names {
 		assert.Contains(t, metrics, `focus_running{name="",run="`+name+`"} 0`+"\n")
 	}
 }

@@ -55,7 +55,9 @@ func (m mistakeLine) First() string {
 // withJobCounts returns the summary that focus inspect prints. While a part of the run is not read, it has only what
 // the rows of the other parts say.
 func (s *snapshot) withJobCounts() dataset.Summary {
-	if len(s.Parts) < s.Pairs {
+	// The job also counts the groups that a rollback has undone, and those of other evaluations.
+	isPart := s.Restarts() > 0 || slices.ContainsFunc(s.Parts, func(p *packed) bool { return p.hidden != nil })
+	if len(s.Parts) < s.Pairs || isPart {
 		return s.facts().sum
 	}
 	return s.facts().sum.WithJobCounts(s.Manifest)

@@ -17,7 +17,7 @@ func TestNotesAreThoseOfTheEpisode(t *testing.T) {
 	r := viewtest.ManyFolds(len(folds), func(_, i int) viewtest.Fold { return folds[i-1] })
 	s, path, _ := failedRollout(t, r)
 	run := whole(t, s, 0)
-	rows, err := run.Rows(run.Parts[0].whole(), 1)
+	rows, err := place{run.Parts[0], 1}.rows()
 	require.NoError(t, err)
 	want := []Note{
 		{Number: 1, Turn: 2, Text: folds[0].Notes},
@@ -31,7 +31,7 @@ func TestNotesAreThoseOfTheEpisode(t *testing.T) {
 		return notes
 	}
 	require.Equal(t, want, notesOf(rows, viewtest.Letters{}))
-	for e, err := range run.Episodes() {
+	for e, err := range run.Parts[0].folder.rows.Load().Episodes() {
 		require.NoError(t, err)
 		require.Equal(t, []string{want[0].Text, want[2].Text, want[3].Text}, e.Notes)
 	}

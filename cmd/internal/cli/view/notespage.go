@@ -42,7 +42,7 @@ func wordsOf(kind worddiff.Kind, text string) shownWords {
 }
 
 func (s *Server) notesPage(w http.ResponseWriter, a *asked, at place) {
-	tree, err := a.TreeRows(at.part.whole(), int(at.entry().Tree))
+	tree, err := at.part.treeRows(int(at.entry().Tree))
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return

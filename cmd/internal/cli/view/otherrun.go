@@ -31,11 +31,11 @@ func (s *Server) otherRunOf(form url.Values) (*otherRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.tree, err = t.TreeRows(o.at.part.whole(), int(o.at.entry().Tree))
+	o.tree, err = o.at.part.treeRows(int(o.at.entry().Tree))
 	if err != nil {
 		return nil, err
 	}
-	o.rows, err = t.Rows(o.at.part.whole(), o.at.at)
+	o.rows, err = o.at.rows()
 	o.Siblings = siblingsOf(o.at, place{})
 	return o, err
 }

@@ -13,12 +13,18 @@ import (
 // what rollouts have in common is kept once.
 type packed struct {
 	// head is the part without its rollouts.
-	head    *dataset.Part
+	head *dataset.Part
+	// ids are as the files have them, without the tag.
 	ids     []rollout.RolloutID
 	numbers []numbers
 	// rests are the different entries that remain without their ids and numbers.
 	rests []dataset.Entry
-	texts []string
+	texts []entryTexts
+	// folder has its files, and tag is that of [member].
+	folder *folder
+	tag    string
+	// hidden marks the trees that tables and figures leave out. It is nil if there are none.
+	hidden []bool
 }
 
 // numbers has the fields of a [dataset.Entry] that differ from rollout to rollout.
@@ -30,10 +36,12 @@ type numbers struct {
 	tree, node              int32
 	turns, folds, toolCalls int32
 	tokens, length          int32
-	// These are indexes of [packed].texts, and rest is one of [packed].rests.
-	errors, tools, mistakes, versions int32
-	rest                              int32
+	// These are indexes of [packed].texts and of [packed].rests.
+	texts, rest int32
 }
+
+// entryTexts are the texts of a [dataset.Entry] that differ too often to be a part of its rest.
+type entryTexts struct{ errors, tools, mistakes, versions string }
 
 // distinct gives each different value an index.
 type distinct[T comparable] struct {
@@ -65,7 +73,7 @@ func pack(p *dataset.Part) *packed {
 	head.Trees = slices.Clone(p.Trees) // without the room for more
 	out := &packed{head: &head, ids: make([]rollout.RolloutID, len(p.Rollouts)), numbers: make([]numbers, len(p.Rollouts))}
 	rests := distinct[dataset.Entry]{index: map[dataset.Entry]int32{}}
-	texts := distinct[string]{index: map[string]int32{}}
+	texts := distinct[entryTexts]{index: map[entryTexts]int32{}}
 	for i, e := range p.Rollouts {
 		out.ids[i] = taken(&e.ID)
 		out.numbers[i] = numbers{
@@ -73,8 +81,7 @@ func pack(p *dataset.Part) *packed {
 			tree: taken(&e.Tree), node: taken(&e.Node),
 			turns: taken(&e.Turns), folds: taken(&e.Folds), toolCalls: taken(&e.ToolCalls),
 			tokens: taken(&e.Tokens), length: taken(&e.Length),
-			errors: texts.of(taken(&e.Errors)), tools: texts.of(taken(&e.Tools)),
-			mistakes: texts.of(taken(&e.Mistakes)), versions: texts.of(taken(&e.Versions)),
+			texts: texts.of(entryTexts{taken(&e.Errors), taken(&e.Tools), taken(&e.Mistakes), taken(&e.Versions)}),
 		}
 		out.numbers[i].rest = rests.of(e)
 	}
@@ -86,18 +93,19 @@ func pack(p *dataset.Part) *packed {
 func (p *packed) unpack(i int, e *dataset.Entry) {
 	n := &p.numbers[i]
 	*e = p.rests[n.rest]
-	e.ID = p.ids[i]
+	e.ID = p.tagged(p.ids[i])
 	e.Seconds, e.Micros = n.seconds, n.micros
 	e.Reward, e.Advantage = n.reward, n.advantage
 	e.Tree, e.Node = n.tree, n.node
 	e.Turns, e.Folds = n.turns, n.folds
 	e.ToolCalls = n.toolCalls
 	e.Tokens, e.Length = n.tokens, n.length
-	e.Errors, e.Tools = p.texts[n.errors], p.texts[n.tools]
-	e.Mistakes, e.Versions = p.texts[n.mistakes], p.texts[n.versions]
+	texts := &p.texts[n.texts]
+	e.Errors, e.Tools = texts.errors, texts.tools
+	e.Mistakes, e.Versions = texts.mistakes, texts.versions
 }
 
-// whole returns the part that was packed. Nothing should keep it after its page.
+// whole returns the part that was packed, also with its hidden trees. Nothing should keep it after its page.
 func (p *packed) whole() *dataset.Part {
 	out := *p.head
 	out.Rollouts = make([]dataset.Entry, len(p.ids))
@@ -107,11 +115,14 @@ func (p *packed) whole() *dataset.Part {
 	return &out
 }
 
-// entries iterates over the rollouts. Each step overwrites the entry of the one before.
+// entries iterates over the rollouts that are not hidden. Each one overwrites the entry of the one before.
 func (p *packed) entries() iter.Seq2[int, *dataset.Entry] {
 	return func(yield func(int, *dataset.Entry) bool) {
 		var e dataset.Entry
 		for i := range p.ids {
+			if p.isHidden(p.numbers[i].tree) {
+				continue
+			}
 			p.unpack(i, &e)
 			if !yield(i, &e) {
 				return
@@ -132,7 +143,7 @@ func (p place) entry() *dataset.Entry {
 	return &e
 }
 
-func (p place) id() string               { return string(p.part.ids[p.at]) }
+func (p place) id() string               { return string(p.part.tagged(p.part.ids[p.at])) }
 func (p place) tree() *dataset.TreeEntry { return &p.part.head.Trees[p.part.numbers[p.at].tree] }
 
 // group is a line of the table of tasks. Its Part is nil, and its Members are indexes of part.
@@ -156,5 +167,16 @@ func groupsOf(parts []*packed, q dataset.Query) iter.Seq[group] {
 }
 
 func (p *packed) tasks(q dataset.Query) []dataset.TaskLine {
-	return dataset.Tasks([]*dataset.Part{p.whole()}, q)
+	if p.isAllHidden() {
+		return nil
+	}
+	lines := dataset.Tasks([]*dataset.Part{p.whole()}, q)
+	if p.hidden == nil {
+		return lines
+	}
+	hidden := map[rollout.TreeID]bool{}
+	for i, t := range p.head.Trees {
+		hidden[t.ID] = p.hidden[i]
+	}
+	return slices.DeleteFunc(lines, func(l dataset.TaskLine) bool { return hidden[l.Tree] })
 }

@@ -17,15 +17,19 @@ import (
 
 // pictureFile sends a picture of the run. The store refuses a name that is no hash, and bytes with another hash.
 func (s *Server) pictureFile(w http.ResponseWriter, a *asked, sha256 string) {
-	if a.Run == nil {
-		s.refuse(w, a.Request, http.StatusNotFound, errors.New("the run has no rollouts yet"))
-		return
+	var dirs []string
+	for _, m := range a.course.members {
+		dirs = append(dirs, m.folder.dir)
 	}
-	data, err := picture.NewStore(a.Run.Dir).Read(sha256)
 	// The rollout on the right of a page can be from another run.
-	for _, other := range slices.Concat(s.runs, s.evaluations.all()) {
+	for _, other := range slices.Concat(s.shown(), s.evaluations.all()) {
+		dirs = append(dirs, other.dirs()...)
+	}
+	var data []byte
+	err := fs.ErrNotExist
+	for _, dir := range dirs {
 		if errors.Is(err, fs.ErrNotExist) {
-			data, err = picture.NewStore(other.dir).Read(sha256)
+			data, err = picture.NewStore(dir).Read(sha256)
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {

@@ -72,7 +72,7 @@ func TestRolloutsDifferAtPicturesOfOneSize(t *testing.T) {
 	})
 	s := serve(t, Config{Runs: []string{dir}})
 	run := whole(t, s, 0)
-	rows, err := run.TreeRows(run.Parts[0].whole(), 0)
+	rows, err := run.Parts[0].treeRows(0)
 	require.NoError(t, err)
 	require.Equal(t, rows[0].TokenIDs, rows[1].TokenIDs)
 	at, _ := firstDifference(rows[:1], rows[1:])

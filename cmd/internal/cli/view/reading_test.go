@@ -82,7 +82,7 @@ func TestRunsOfEarlierFormatsCanBeRead(t *testing.T) {
 	for format := 1; format <= 5; format++ {
 		t.Run(fmt.Sprint(format), func(t *testing.T) {
 			s := serve(t, Config{Runs: []string{fmt.Sprintf("../../../../dataset/testdata/v%d", format)}})
-			run := "/" + s.names()[0] + "/"
+			run := "/" + s.listed()[0].R + "/"
 			code, page := get(t, s, run+"?sort=task")
 			require.Equal(t, http.StatusOK, code)
 			require.Equal(t, "x[]", answersOn(page)[0])

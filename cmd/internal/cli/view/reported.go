@@ -12,8 +12,14 @@ import (
 // maxMetricCurves is the most curves of what the rewards and the environment report.
 const maxMetricCurves = 24
 
+// droppedForZeroVariance is the metric that counts the groups which the filter has dropped for a batch.
+const droppedForZeroVariance = "dropped/zero_spread"
+
 // Means returns what the rewards and the environment have reported in the whole run.
 func (p *runPage) Means() (out []tally.Mean) {
+	if p.Run.Restarts() > 0 {
+		return nil // metrics.jsonl also counts the steps that were undone
+	}
 	rewards := p.Run.Last.Rewards
 	for _, name := range slices.Sorted(maps.Keys(rewards)) {
 		// The page has the value of a single reward already.
@@ -29,7 +35,7 @@ func metricsByStep(t rundir.Training, rewards map[string]tally.RewardCount) (dra
 	batches := map[string]int{}
 	filtered := false
 	for _, s := range t.Steps {
-		filtered = filtered || s.Metrics["dropped/zero_spread"] > 0
+		filtered = filtered || s.Metrics[droppedForZeroVariance] > 0
 		for name := range s.Metrics {
 			if tally.IsMetric(name) {
 				batches[name]++

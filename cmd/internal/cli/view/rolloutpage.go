@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,7 +18,9 @@ import (
 // rolloutPage is the page of a rollout.
 type rolloutPage struct {
 	page
-	This column
+	// StoredID is the id of the rollout in the files of the run RunName.
+	StoredID, RunName string
+	This              column
 	// Beside is another rollout of the task, by default the nearest success.
 	Beside *column
 	// Other is set if Beside is from another run or evaluation.
@@ -94,22 +97,24 @@ type sibling struct {
 
 // rolloutAt finds a rollout by the beginning of its id.
 func (s *snapshot) rolloutAt(id string) (place, error) {
-	found := place{at: -1}
+	// In a training, the whole id of one rollout can be the beginning of another, which has a tag.
+	found, isAmbiguous := place{at: -1}, false
 	for _, p := range s.Parts {
 		for i := range p.ids {
-			switch full := string(p.ids[i]); {
+			switch full := (place{p, i}).id(); {
 			case full == id:
-				return place{p, i}, nil
+				return place{p.showing(p.numbers[i].tree), i}, nil
 			case id != "" && strings.HasPrefix(full, id):
-				if found.at >= 0 {
-					return place{}, fmt.Errorf("more than one rollout begins with %q", id)
-				}
+				isAmbiguous = found.at >= 0
 				found = place{p, i}
 			}
 		}
 	}
+	if isAmbiguous {
+		return place{}, fmt.Errorf("more than one rollout begins with %q", id)
+	}
 	if found.at >= 0 {
-		return found, nil
+		return place{found.part.showing(found.entry().Tree), found.at}, nil
 	}
 	return place{}, s.absent("rollout", id)
 }
@@ -137,7 +142,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		s.notesPage(w, a, at)
 		return
 	}
-	tree, rows, err := a.TreeAt(at.part.whole(), int(at.entry().Tree))
+	tree, rows, err := at.part.treeView(int(at.entry().Tree))
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
@@ -213,6 +218,7 @@ func (s *Server) headOf(a *asked, at place, mine []*dataset.Sample) rolloutPage 
 		page: s.page(a, "rollout "+string(at.entry().ID)), Tree: at.tree().ID, Decoded: a.tok != nil,
 		Find: form.Get("q"), Order: form.Get("sort"), HasFolds: slices.ContainsFunc(mine, hasFoldTurns),
 		Label: a.Label(at.tree()), Truth: truthOf(mine[0]), This: columnOf(at, mine), form: form,
+		StoredID: string(at.part.ids[at.at]), RunName: filepath.Base(at.part.folder.dir),
 	}
 	return p
 }
@@ -397,7 +403,7 @@ func (s *Server) raw(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusNotFound, err)
 		return
 	}
-	rows, err := a.Rows(at.part.whole(), at.at)
+	rows, err := at.storedRows()
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return

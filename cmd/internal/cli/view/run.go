@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"focus/dataset"
 	"focus/internal/batch/rundir"
 	"focus/internal/fault/notice"
-	"focus/internal/fault/secret"
 	"focus/rollout"
 )
 
@@ -22,16 +20,20 @@ import (
 // fit into the two seconds after which a page shows it.
 const lookEvery = time.Second / 2
 
-// run is a run that is shown.
+// run is a run that is shown, or a training with all its runs.
 type run struct {
-	dir string
-	// called is the name of the run on the pages.
-	called string
-	tok    func(sha256 string) Tokenizer
+	// first is the folder that it began with.
+	first *folder
+	tok   func(sha256 string) Tokenizer
+	// indexers has an element for each shard whose index is being read, in all runs of the server.
+	indexers chan struct{}
 
 	scraped scraped
 
 	mu sync.Mutex
+	// called is the name of the run on the pages.
+	called  string
+	members []member
 	// looked is the time of the last look, and now what it found.
 	looked time.Time
 	now    *snapshot
@@ -44,32 +46,39 @@ type run struct {
 
 // index is the index of a pair of shards, or what is wrong with the pair.
 type index struct {
-	part    *packed
-	damaged string
+	// part hides the trees that a rollback has undone in the course hiddenBy.
+	part     *packed
+	hiddenBy *course
+	damaged  string
 }
 
 // namedPair has the id of its pair, because the ids of all pairs are needed after each one that is indexed.
 type namedPair struct {
 	dataset.Pair
 	id string
+	of *member
 }
 
-// snapshot is a run at one moment. It does not change.
+// snapshot is a run at one moment. It does not change. Of a training with several runs, it has the rollouts, the steps,
+// the evaluations and the warnings of all, the id of the first, and all else of the newest.
 type snapshot struct {
-	*dataset.Run
 	rundir.File
-	// Parts are those with an index, in the order of the files. Pairs counts all.
+	// Manifest counts the deleted shards of all runs.
+	Manifest dataset.Manifest
+	// Parts are those with an index, in the order of the files. They hide what a rollback has undone. Pairs counts all.
 	Parts   []*packed
 	Pairs   int
 	Damaged []string
 	Running bool
-	// Last is the last line of metrics.jsonl. Measured is its time.
+	// Last is the last line of metrics.jsonl, with the elapsed time of all runs. Measured is its time.
 	Last     rundir.Progress
 	Measured time.Time
 	// Training has no steps unless a trainer drives the run.
 	Training rundir.Training
+	// Starts has the first start of a training and its restarts.
+	Starts []start
 	// Evaluations are those that the trainer has asked for.
-	Evaluations []rundir.Evaluation
+	Evaluations []recordedEvaluation
 	// Notices are the warnings of the run.
 	Notices []notice.Warning
 	// Trouble is set if the files that describe the run cannot be read.
@@ -79,8 +88,15 @@ type snapshot struct {
 	// Called is the name of the run on the pages.
 	Called string
 	tok    Tokenizer
-	// pairs are those of the manifest.
+	// contents and course are what it was made of.
+	contents []*contents
+	course   *course
+	// pairs are those of the manifests.
 	pairs []namedPair
+	// kept is set if Parts has the undone trees in place of the others; see [snapshot.forQuery].
+	kept *snapshot
+	// foreign counts the rollouts of Parts that belong to other evaluations.
+	foreign int
 	// history has the metrics over time, and facts what is counted in Parts. Both are computed once.
 	history func() ([]rundir.Progress, error)
 	facts   func() facts
@@ -105,7 +121,7 @@ func factsOf(parts []*packed) facts {
 	f := facts{bars: bars(groupsOf(parts, dataset.Query{})), preambles: preamblesOf(parts)}
 	wholeParts := func(yield func(*dataset.Part, error) bool) {
 		for _, p := range parts {
-			if !yield(p.whole(), nil) {
+			if !yield(p.visible(), nil) {
 				return
 			}
 		}
@@ -133,6 +149,26 @@ func factsOf(parts []*packed) facts {
 	return f
 }
 
+// show gives the run its name and its folders.
+func (r *run) show(called string, members []member) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if called != r.called || !slices.Equal(members, r.members) {
+		r.called, r.members = called, members
+		r.looked = time.Time{}
+	}
+}
+
+// dirs returns the folders, the newest last.
+func (r *run) dirs() (dirs []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.members {
+		dirs = append(dirs, m.folder.dir)
+	}
+	return dirs
+}
+
 // look returns the run as it is now. It starts to read the index of new shards.
 func (r *run) look() *snapshot {
 	r.mu.Lock()
@@ -141,42 +177,20 @@ func (r *run) look() *snapshot {
 		return r.now
 	}
 	r.looked = time.Now()
-	s := &snapshot{Running: rundir.Running(r.dir), Called: r.called}
-	s.history = sync.OnceValues(func() ([]rundir.Progress, error) { return rundir.ProgressOverTime(r.dir, 300) })
-	var err error
-	if s.Run, err = dataset.Read(r.dir); err != nil {
-		s.Run = &dataset.Run{Dir: r.dir}
-		s.Broken = !errors.Is(err, dataset.ErrNoRun)
-		if s.Broken || !s.Running {
-			s.Trouble = err.Error()
-		}
+	newest := len(r.members) - 1
+	all := make([]*contents, len(r.members))
+	for i, m := range r.members[:newest] {
+		all[i] = m.folder.glance()
 	}
-	if s.File, err = rundir.Read(r.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.Trouble = fmt.Sprintf("run.json: %v", err)
+	all[newest] = r.members[newest].folder.look()
+	before := cmp.Or(r.now, &snapshot{course: &course{}})
+	if slices.Equal(all, before.contents) && slices.Equal(r.members, before.course.members) && r.called == before.Called {
+		return r.now
 	}
-	s.Notices, err = rundir.ReadWarnings(r.dir, s.File)
-	if err != nil {
-		s.Trouble = err.Error()
-	}
-	s.Config, _ = secret.Redact(s.Config) // older runs have the secrets of their job
-	if s.RunID == "" {
-		s.RunID = s.Manifest.RunID
-	}
-	if s.Last, s.Measured, err = rundir.LastProgress(r.dir); err != nil {
-		s.Trouble = err.Error()
-	}
-	if r.now != nil {
-		s.Training = r.now.Training
-	}
-	if s.Training, err = rundir.ReadTraining(r.dir, s.Training); err != nil {
-		s.Trouble = err.Error()
-	}
-	s.Evaluations, err = rundir.ReadEvaluations(r.dir, s.Training)
-	if err != nil {
-		s.Trouble = err.Error()
-	}
-	if r.now != nil && r.now.Policy.TokenizerHash == s.Policy.TokenizerHash {
-		s.tok = r.now.tok
+	s := r.snapshotOf(all)
+	s.course = before.course.renewed(r.members, all)
+	if before.Policy.TokenizerHash == s.Policy.TokenizerHash {
+		s.tok = before.tok
 	} else if r.tok != nil && s.Policy.TokenizerHash != "" {
 		s.tok = r.tok(s.Policy.TokenizerHash)
 	}
@@ -184,6 +198,51 @@ func (r *run) look() *snapshot {
 	r.publish(s)
 	r.startIndexing()
 	return r.now
+}
+
+// snapshotOf returns a snapshot with what the small files of the members say. The caller holds the lock.
+func (r *run) snapshotOf(all []*contents) *snapshot {
+	newest, dir := all[len(all)-1], r.members[len(all)-1].folder.dir
+	s := &snapshot{
+		File: newest.file, Manifest: newest.rows.Manifest, Running: newest.running, Last: newest.last, Measured: newest.measured,
+		Notices: slices.Clip(newest.notices), Trouble: newest.trouble, Broken: newest.broken, Called: r.called, contents: all,
+	}
+	s.history = sync.OnceValues(func() ([]rundir.Progress, error) { return rundir.ProgressOverTime(dir, 300) })
+	s.RunID = all[0].file.RunID
+	for i, c := range slices.Backward(all[:len(all)-1]) {
+		s.Last.Elapsed += c.last.Elapsed
+		s.Manifest.Deleted += c.rows.Manifest.Deleted
+		s.Broken = s.Broken || c.broken
+		// A run that was killed before its first manifest has lost nothing.
+		if c.trouble != "" && s.Trouble == "" && (c.broken || len(c.pairs) > 0) {
+			s.Trouble = r.members[i].name() + ": " + c.trouble
+		}
+		// Most warnings come again after each restart, with other numbers. The newest stands for all.
+		newer := s.Notices
+		for _, w := range c.notices {
+			if !slices.ContainsFunc(newer, func(have notice.Warning) bool { return isSameWarning(have, w) }) {
+				w.Text = "In " + r.members[i].name() + ": " + w.Text
+				s.Notices = append(s.Notices, w)
+			}
+		}
+	}
+	if s.IsEmpty() {
+		s.Trouble = adviceForEmpty(dir)
+	}
+	return s
+}
+
+// isSameWarning ignores the texts, whose numbers differ from run to run.
+func isSameWarning(a, b notice.Warning) bool { return a.Code == b.Code && a.Subject == b.Subject }
+
+// IsEmpty reports whether the folder has no run, and no job is about to write one.
+func (s *snapshot) IsEmpty() bool {
+	return !s.Running && len(s.contents) == 1 && !s.contents[0].isRun
+}
+
+func adviceForEmpty(dir string) string {
+	return fmt.Sprintf("There is no run in %s, nor in the folders up to %d levels below it. Name the folder that a job has written, "+
+		"such as runs/quickstart or out/focus, or start a job with its output here. This page shows the run when it begins.", dir, maxDepth)
 }
 
 // A page waits at most patience for an index of at most soonBytes, so that a small run is whole at once.
@@ -217,11 +276,14 @@ func (r *run) ready() *snapshot {
 // replaced. The caller holds the lock.
 func (r *run) takePairs(s *snapshot) {
 	indexes := map[string]index{}
-	for _, p := range s.Manifest.Pairs() {
-		id := p.ID()
-		s.pairs = append(s.pairs, namedPair{p, id})
-		if read, ok := r.indexes[id]; ok {
-			indexes[id] = read
+	for i, c := range s.contents {
+		m := &s.course.members[i]
+		for _, p := range c.pairs {
+			id := p.ID() + m.tag
+			s.pairs = append(s.pairs, namedPair{p, id, m})
+			if read, ok := r.indexes[id]; ok {
+				indexes[id] = read
+			}
 		}
 	}
 	s.Pairs = len(s.pairs)
@@ -231,17 +293,29 @@ func (r *run) takePairs(s *snapshot) {
 // publish makes s the current snapshot, with the pairs that are indexed. The caller holds the lock.
 func (r *run) publish(s *snapshot) {
 	s.Parts, s.Damaged = nil, nil
+	learned := map[rollout.TreeID]dataset.Use{}
 	for _, p := range s.pairs {
 		read, ok := r.indexes[p.id]
 		if !ok {
 			continue
 		}
-		if read.part != nil {
-			s.Parts = append(s.Parts, read.part)
-		} else {
+		if read.part == nil {
 			s.Damaged = append(s.Damaged, read.damaged)
+			continue
 		}
+		if read.hiddenBy != s.course {
+			// An unchanged part keeps its pointer, and so the facts need not be counted again.
+			if undone := s.course.undoneTrees(read.part, learned); !slices.Equal(undone, read.part.hidden) {
+				read.part = read.part.hiding(undone)
+			}
+			read.hiddenBy = s.course
+			r.indexes[p.id] = read
+		}
+		s.Parts = append(s.Parts, read.part)
 	}
+	s.course.learn(learned)
+	s.Training = rundir.Training{Steps: s.course.steps, Uses: s.course.uses}
+	s.Starts, s.Evaluations = s.course.starts, s.course.evaluations
 	if r.now != nil && r.now.facts != nil && slices.Equal(r.now.Parts, s.Parts) {
 		s.facts = r.now.facts
 	} else {
@@ -277,8 +351,10 @@ func (r *run) missing() []namedPair {
 
 // indexNext reads the index of one pair. It returns false if there is no more to do.
 func (r *run) indexNext() bool {
+	r.indexers <- struct{}{}
+	defer func() { <-r.indexers }()
 	r.mu.Lock()
-	todo, files := r.missing(), r.now.Run
+	todo := r.missing()
 	if len(todo) == 0 || r.closed {
 		r.indexing = nil
 		r.mu.Unlock()
@@ -286,11 +362,17 @@ func (r *run) indexNext() bool {
 	}
 	r.mu.Unlock()
 	var read index
-	part, err := files.Index(todo[0].Pair)
+	of := todo[0].of
+	part, err := of.folder.rows.Load().Index(todo[0].Pair)
 	if err != nil {
 		read.damaged = err.Error()
+		if of.tag != "" || !of.isHead() {
+			read.damaged = of.name() + ": " + read.damaged
+		}
 	} else {
 		read.part = pack(part)
+		read.part.folder = of.folder
+		read.part.addTag(of.tag)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -342,7 +424,7 @@ func (s *snapshot) Ready() bool { return len(s.Parts)+len(s.Damaged) == s.Pairs 
 
 // Indexed counts the rollouts of Parts. A page and the events must count alike, or the page would announce new ones.
 func (s *snapshot) Indexed() int {
-	n := 0
+	n := -s.foreign
 	for _, p := range s.Parts {
 		n += len(p.ids)
 	}

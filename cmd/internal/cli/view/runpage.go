@@ -104,8 +104,9 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	p.ByStep, p.Curves = byStep(a.Training), curves(history)
 	p.MetricCurves, p.MoreMetricCurves = metricsByStep(a.Training, a.Last.Rewards)
 	p.HeldOut, p.MoreHeldOut = heldOutOf(evaluationsOf(a.snapshot, a.R))
+	p.showRestarts()
 	p.divideCharts()
-	p.Alarms = a.alarms(history, time.Now())
+	p.Alarms = a.counted().alarms(history, time.Now())
 	switch {
 	case form.Has("fresh"):
 		s.render(w, "update", p)
@@ -310,7 +311,7 @@ func (p *runPage) Marks(t group, context string) taskMarks {
 		return t.part.ids[at] != "" && p.query.Match(t.part.head, place{t.part, at}.entry())
 	}
 	if i := slices.IndexFunc(t.Members, isSelected); i >= 0 {
-		out.First = "rollout/" + string(t.part.ids[t.Members[i]]) + context
+		out.First = "rollout/" + place{t.part, t.Members[i]}.id() + context
 	}
 	var b strings.Builder
 	for i, at := range t.Members[:len(t.Members)-out.More] {

@@ -32,7 +32,7 @@ var (
 // pageOfQuery returns the page of the first run for a query, without its escapes. more continues the address.
 func pageOfQuery(t testing.TB, s *Server, query, more string) string {
 	t.Helper()
-	code, page := get(t, s, "/"+s.names()[0]+"/?q="+url.QueryEscape(query)+more)
+	code, page := get(t, s, "/"+s.listed()[0].R+"/?q="+url.QueryEscape(query)+more)
 	require.Equal(t, http.StatusOK, code)
 	return html.UnescapeString(page)
 }
@@ -56,7 +56,7 @@ func idsOf(t testing.TB, s *Server) (ids []string) {
 // shownTexts returns the messages, replies and records on the page of a rollout, as a browser shows them.
 func shownTexts(t *testing.T, s *Server, id string) (all []string) {
 	t.Helper()
-	_, page := get(t, s, "/"+s.names()[0]+"/rollout/"+id+"?with=none")
+	_, page := get(t, s, "/"+s.listed()[0].R+"/rollout/"+id+"?with=none")
 	for _, m := range textElement.FindAllStringSubmatch(page, -1) {
 		if text := html.UnescapeString(anyTag.ReplaceAllString(m[1], "")); strings.TrimSpace(text) != "" {
 			all = append(all, text)
@@ -172,7 +172,7 @@ func TestNextSearchesOnIfTheNextHitIsFarAway(t *testing.T) {
 	require.Equal(t, "./"+ids[4]+"?q=owl", w.Header().Get("Location"))
 
 	// The answers are kept, so no shard is read again.
-	require.NoError(t, os.RemoveAll(filepath.Join(s.runs[0].dir, "shards")))
+	require.NoError(t, os.RemoveAll(filepath.Join(s.runs[0].first.dir, "shards")))
 	require.Equal(t, []string{ids[4]}, openedBy(pageOfQuery(t, s, "owl", "&after="+ids[0])))
 	require.Contains(t, pageOfQuery(t, s, "cat", ""), "The search has ended early: read shards/")
 }

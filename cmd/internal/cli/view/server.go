@@ -13,13 +13,13 @@ import (
 	"strings"
 	"sync"
 
-	"focus/dataset"
 	"focus/rollout"
 )
 
 // Config says what is shown and who may see it.
 type Config struct {
-	// Runs are the folders of runs. A folder may still be empty if a job is about to start.
+	// Runs are the folders of runs, or folders that have runs in them. A folder may still be empty if a job is about
+	// to start.
 	Runs []string
 	// Key must be in the first address that a browser opens; empty: everybody who reaches the server may
 	// read it. See [NewKey].
@@ -34,8 +34,10 @@ type Config struct {
 // Server is the handler of all pages.
 type Server struct {
 	http.Handler
-	cfg  Config
-	runs []*run
+	cfg Config
+	catalog
+	// indexers is that of each [run].
+	indexers chan struct{}
 	// evaluations has the runs that the evaluations of a training lead to.
 	evaluations evaluationRuns
 	searches    searches
@@ -49,25 +51,31 @@ type Server struct {
 func New(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, closing: make(chan struct{})}
 	var errs []error
-	names := called(cfg.Runs)
-	for i, dir := range cfg.Runs {
+	for _, dir := range cfg.Runs {
 		if info, err := os.Stat(dir); err != nil {
 			errs = append(errs, err)
 		} else if !info.IsDir() {
 			errs = append(errs, fmt.Errorf("%s is not the folder of a run", dir))
 		}
-		s.runs = append(s.runs, &run{dir: dir, called: names[i], tok: cfg.Tokenizer})
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
+	s.indexers = make(chan struct{}, maxIndexers)
+	s.roots, s.makeRun = cfg.Runs, s.newRun
+	s.shown()
 	s.Handler = s.guard(http.HandlerFunc(s.route))
 	return s, nil
 }
 
+// maxIndexers is the most shards that are read at once. A folder can have hundreds of runs.
+const maxIndexers = 4
+
+func (s *Server) newRun() *run { return &run{tok: s.cfg.Tokenizer, indexers: s.indexers} }
+
 // Close waits until no run is read any more.
 func (s *Server) Close() {
-	for _, r := range slices.Concat(s.runs, s.evaluations.all()) {
+	for _, r := range slices.Concat(s.endSearches(), s.evaluations.all()) {
 		r.close()
 	}
 }
@@ -113,6 +121,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusMovedPermanently)
 			return
 		}
+		t.snapshot = t.forQuery(r.URL.Query().Get("q"))
 		s.runPages(w, &asked{r, t, rest})
 	}
 }
@@ -129,13 +138,14 @@ func (s *Server) runPages(w http.ResponseWriter, a *asked) {
 	page(w, a, id)
 }
 
-// names returns the name of each run in addresses: the beginning of its id.
-func (s *Server) names() []string {
+// named returns the runs, and the name of each in addresses: the beginning of its id.
+func (s *Server) named() ([]*run, []string) {
+	runs := s.shown()
 	var ids []rollout.RunID
-	for _, r := range s.runs {
+	for _, r := range runs {
 		ids = append(ids, r.look().RunID)
 	}
-	return namesOf(ids)
+	return runs, namesOf(ids)
 }
 
 func namesOf(ids []rollout.RunID) []string {
@@ -152,9 +162,9 @@ func namesOf(ids []rollout.RunID) []string {
 
 // find returns the run with this name, or the one whose id begins with part, and its name.
 func (s *Server) find(part string) (*run, string, error) {
-	names := s.names()
+	runs, names := s.named()
 	found := slices.Index(names, part)
-	for i, r := range s.runs {
+	for i, r := range runs {
 		if found >= 0 && names[found] == part {
 			break
 		}
@@ -168,7 +178,7 @@ func (s *Server) find(part string) (*run, string, error) {
 	if found < 0 {
 		return nil, "", fmt.Errorf("no run begins with %q; this server shows %s", part, strings.Join(names, ", "))
 	}
-	return s.runs[found], names[found], nil
+	return runs[found], names[found], nil
 }
 
 // page is what every page needs.
@@ -191,7 +201,7 @@ func (s *Server) page(a *asked, title string) page {
 	deep := strings.Count(a.Rest, "/")
 	up := strings.Repeat("../", deep)
 	return page{
-		Root: "../" + up, Base: cmp.Or(up, "./"), Title: title, Run: a.snapshot, R: a.R, Several: len(s.runs) > 1,
+		Root: "../" + up, Base: cmp.Or(up, "./"), Title: title, Run: a.snapshot, R: a.R, Several: len(s.shown()) > 1,
 		Evaluation: a.Evaluation, TrainingName: a.TrainingName(),
 	}
 }
@@ -216,32 +226,4 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, status int, err 
 		page
 		Why string
 	}{page{Root: "./" + strings.Repeat("../", strings.Count(r.URL.Path, "/")-1), Title: "This page cannot be shown"}, err.Error()})
-}
-
-// listed is a run in the list of runs.
-type listed struct {
-	*snapshot
-	R       string
-	Summary dataset.Summary
-}
-
-// list shows the runs. A single one opens at once.
-func (s *Server) list(w http.ResponseWriter, r *http.Request) {
-	names := s.names()
-	if len(names) == 1 {
-		w.Header().Set("Location", names[0]+"/")
-		w.WriteHeader(http.StatusSeeOther)
-		return
-	}
-	var runs []listed
-	loading := false
-	for i, name := range names {
-		now := s.runs[i].ready()
-		runs = append(runs, listed{now, name, now.facts().sum})
-		loading = loading || now.Loading()
-	}
-	s.render(w, "runs", struct {
-		page
-		Runs []listed
-	}{page{Root: "./", Title: "Runs", Refresh: loading}, runs})
 }

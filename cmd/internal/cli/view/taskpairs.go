@@ -43,7 +43,7 @@ func (t scoredTask) Typical() string { return string(t.typical.entry().ID) }
 func scoredTasks(of target) map[taskKey][]scoredTask {
 	var numbers taskcontent.Numbering[taskKey]
 	var groups [][]group
-	for g := range groupsOf(of.Parts, of.query()) {
+	for g := range groupsOf(of.Parts, dataset.Query{}) {
 		if g.Mean == nil {
 			continue
 		}

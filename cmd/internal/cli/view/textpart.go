@@ -26,7 +26,7 @@ func (s *Server) textPart(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusNotFound, err)
 		return
 	}
-	rows, err := a.Rows(at.part.whole(), at.at)
+	rows, err := at.rows()
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return

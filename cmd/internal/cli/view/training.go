@@ -7,6 +7,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/batch/rundir"
+	"focus/internal/batch/tally"
 	"focus/rollout"
 )
 
@@ -17,14 +18,21 @@ const maxStrips = 100
 // withoutDropped is the same metric without the groups that a filter has dropped.
 type series struct{ name, metric, weight, withoutDropped string }
 
-// byStep draws the main numbers of a trainer's batches.
-func byStep(t rundir.Training) []curve {
-	return drawSteps(t, []series{
-		{"Reward by step", "reward/mean_with_dropped", "rollouts", "reward/mean"},
-		{"Replayed turns by step", "start/given_turns/mean", "groups", ""},
-		{"Length by step", "length/mean", "rollouts", ""},
-		{"Staleness by step", "staleness/mean", "groups", ""},
-	})
+// mainSeries are the main numbers of a trainer's batches.
+var mainSeries = []series{
+	{"Reward by step", "reward/mean_with_dropped", "rollouts", "reward/mean"},
+	{"Replayed turns by step", "start/given_turns/mean", "groups", ""},
+	{"Length by step", "length/mean", "rollouts", ""},
+	{"Staleness by step", "staleness/mean", "groups", ""},
+}
+
+// byStep draws them.
+func byStep(t rundir.Training) []curve { return drawSteps(t, mainSeries) }
+
+// isShownMetric reports whether a page needs this metric of a batch. The server keeps no others.
+func isShownMetric(name string) bool {
+	isMain := func(s series) bool { return name == s.metric || name == s.weight || name == s.withoutDropped }
+	return slices.ContainsFunc(mainSeries, isMain) || tally.IsMetric(name) || name == rundir.HandOver || name == droppedForZeroVariance
 }
 
 // drawSteps draws each series that has two steps or more, with one point for each step.
@@ -57,6 +65,7 @@ func drawSteps(t rundir.Training, all []series) (out []curve) {
 		}) {
 			drawn.Note = "with dropped groups"
 		}
+		drawn.firstStep, drawn.lastStep = float64(first), float64(last)
 		drawn.Xs = []string{count(first), count(last)}
 		drawn.Strips = strips(steps, points)
 		if (first+last)%2 == 0 || last-first > maxStrips {

@@ -56,7 +56,7 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 		s.refuse(w, a.Request, http.StatusNotFound, err)
 		return
 	}
-	view, rows, err := a.TreeAt(part.whole(), at)
+	view, rows, err := part.treeView(at)
 	if err != nil {
 		s.refuse(w, a.Request, http.StatusInternalServerError, err)
 		return
@@ -111,10 +111,17 @@ func successesOf(part *packed, tree int) map[int32]bool {
 
 // treeAt finds a tree by the beginning of its id, or by its task.
 func (s *snapshot) treeAt(id string) (*packed, int, error) {
-	for _, p := range s.Parts {
-		for i, t := range p.head.Trees {
-			if strings.HasPrefix(string(t.ID), id) || string(t.Task) == id {
-				return p, i, nil
+	// In a training, the whole id of one tree can be the beginning of another, which has a tag.
+	for _, matches := range []func(p *packed, tree int) bool{
+		func(p *packed, i int) bool { return string(p.head.Trees[i].ID) == id },
+		func(p *packed, i int) bool { return !p.isHidden(int32(i)) && string(p.head.Trees[i].Task) == id },
+		func(p *packed, i int) bool { return strings.HasPrefix(string(p.head.Trees[i].ID), id) },
+	} {
+		for _, p := range s.Parts {
+			for i := range p.head.Trees {
+				if matches(p, i) {
+					return p.showing(int32(i)), i, nil
+				}
 			}
 		}
 	}

@@ -72,7 +72,7 @@ func TestFoldsInsideAReplyAreShownInTheirOrder(t *testing.T) {
 	}, shownIn(strings.ReplaceAll(page, " k5", ""), `<section class="step.*?</section>`))
 	require.Contains(t, page, "1 fold (dashed)")
 
-	rows, err := run.Rows(part, 0)
+	rows, err := place{run.Parts[0], 0}.rows()
 	require.NoError(t, err)
 	var text strings.Builder
 	require.NoError(t, dataset.Inspection{}.WriteText(&text, rows))

@@ -314,7 +314,7 @@ func TestReplacedRunIsIndexedAgain(t *testing.T) {
 	s.runs[0].looked = time.Time{}
 	now := whole(t, s, 0)
 	require.Equal(t, 4, now.facts().sum.Positive)
-	_, err := now.Rows(now.Parts[0].whole(), 0)
+	_, err := place{now.Parts[0], 0}.rows()
 	require.NoError(t, err)
 }
 

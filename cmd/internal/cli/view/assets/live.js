@@ -72,7 +72,7 @@ const renewNumbers = async () => {
 	const inTable = $("#fresh").dataset, fresh = $("#fresh", page), more = fresh.dataset.rollouts - inTable.rollouts;
 	Object.assign(fresh.dataset, inTable);
 	inPlace(() => {
-		for (const part of [".title .state", "#fresh", "#below"]) patch($(part), $(part, page));
+		for (const part of [".title h1", ".title .state", "#fresh", "#below"]) patch($(part), $(part, page));
 	});
 	if (more <= 0 || "loading" in inTable) return;
 	if (!$("#news")) document.body.append(Object.assign(document.createElement("button"), { id: "news", type: "button", onclick: () => location.reload() }));

@@ -44,7 +44,7 @@ func TestADipOfTheCurveLeadsToItsRollouts(t *testing.T) {
 	require.Equal(t, "Reward by step last 0.75", texts("figcaption")[0])
 	require.Equal(t, []string{"1", "0.5", "0"}, texts("#fresh > .curves figure:first-child .axis.y span"))
 	require.Equal(t, []string{"1", "3", "5"}, texts("#fresh > .curves figure:first-child .axis.x span"))
-	require.ElementsMatch(t, []string{"1", "2", "rolled back 3", "3", "4", "5", "dropped: stale 3", "none"}, texts(".step-of"))
+	require.ElementsMatch(t, []string{"1", "2", "3", "4", "5", "dropped: stale 3", "none"}, texts(".step-of"))
 	require.NotRegexp(t, `137506062340|\d–-?\d`, texts("main")[0])
 	require.True(t, eval[bool](t, ctx, `document.documentElement.scrollWidth <= innerWidth`), "the labels fit the page")
 
@@ -61,6 +61,7 @@ func TestADipOfTheCurveLeadsToItsRollouts(t *testing.T) {
 
 	do(t, ctx, chromedp.Navigate(base+"aaaa/?show=rollouts&q=is:rolled-back"))
 	require.Equal(t, []string{"task-2", "task-2"}, texts(".rollouts .task small"))
+	require.Equal(t, []string{"rolled back 3", "rolled back 3"}, texts(".step-of"))
 	click(t, ctx, "a.open")
 	until(t, ctx, `location.pathname.includes("rollout/") && document.querySelector(".facts")?.innerText.includes("rolled back")`)
 }

@@ -64,6 +64,8 @@ type Run struct {
 	// ShardBytes is like that of [dataset.Config]. With Open, the run is not complete.
 	ShardBytes int
 	Open       bool
+	// Driven says that a trainer has asked for the rollouts.
+	Driven bool
 }
 
 func encode(text string) []rollout.TokenID {
@@ -126,8 +128,8 @@ func (r Run) Write(dir string) error {
 
 // describe writes run.json and metrics.jsonl.
 func (r Run) describe(dir string) error {
-	about := fmt.Sprintf(`{"run_id": %q, "name": %q, "tasks": %d, "config": {"name": %q, "search": {"kind": "group", "size": %d}}, "policy": {"tokenizer_sha256": %q}}`,
-		r.ID, r.Name, r.Tasks, r.Name, r.Size, Hash)
+	about := fmt.Sprintf(`{"run_id": %q, "name": %q, "tasks": %d, "driven": %t, "config": {"name": %q, "search": {"kind": "group", "size": %d}}, "policy": {"tokenizer_sha256": %q}}`,
+		r.ID, r.Name, r.Tasks, r.Driven, r.Name, r.Size, Hash)
 	if err := os.WriteFile(filepath.Join(dir, "run.json"), []byte(about), 0o600); err != nil {
 		return err
 	}
