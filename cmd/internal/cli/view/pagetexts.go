@@ -36,7 +36,10 @@ func (take texts) ofHead(c column) {
 		if e.Reward != "" {
 			cause += " in reward " + e.Reward
 		}
-		take(cause+":", e.Detail)
+		if e.Detail != "" {
+			cause += ":"
+		}
+		take(cause, e.Detail)
 	}
 	take.ofChanges(c.Changes)
 }
@@ -62,7 +65,14 @@ func (take texts) ofStep(st *step, tok Tokenizer) {
 		take.ofMessages([]message{*st.Reply})
 	}
 	for _, v := range st.Verdicts {
-		take(v.What+":", v.Reason)
+		said := v.What
+		if v.OK {
+			said += " ok"
+		}
+		if v.Reason != "" {
+			said += ": " + v.Reason
+		}
+		take(said)
 	}
 	take.ofMessages(st.CallersAnswer)
 	if st.Fold != nil {

@@ -118,7 +118,7 @@ func TestOnlyWhatAPageShowsIsFound(t *testing.T) {
 	s := serve(t, Config{Runs: []string{made(t, run)}})
 	ids := idsOf(t, s)
 	for query, want := range map[string][]string{
-		"role": nil, "tool_calls": nil, "call_0": nil, `a\"b`: nil, "hunter2": nil,
+		"role": nil, "tool_calls": nil, "call_0": nil, `a\"b`: nil, "hunter2": nil, "add ok": ids,
 		`path a"b.txt`: ids, "<|end|>": ids, "made up": ids, "lisbon1": ids[2:], "task-0": ids[:2],
 		`"I add 1" "and 0."`: ids[2:3], `"I add 1" "to 0."`: nil, "I ADD 1 and 1": ids[3:], `reward:1 "I add"`: ids[2:3],
 		ids[1]: ids[1:2], ids[1][:8]: ids[1:2], ids[1][:6]: ids[1:2], "id:" + ids[1][:4]: ids[1:2], ids[1][:8] + " reward:1": nil,

@@ -37,7 +37,7 @@ func visible(s string) string {
 // U+FFFD, which a loop over a string gives for bytes that are no UTF-8.
 func hidden(r rune) bool {
 	switch {
-	case r == '\n' || r == '\t':
+	case ' ' <= r && r <= '~', r == '\n', r == '\t':
 		return false
 	case r == utf8.RuneError, unicode.IsControl(r), unicode.Is(unicode.Bidi_Control, r):
 		return true
