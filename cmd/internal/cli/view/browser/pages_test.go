@@ -158,7 +158,7 @@ func TestQuestionsTakeThreeClicks(t *testing.T) {
 		tree.Task.Truth = []byte(strconv.Quote(tree.Nodes[1].State.Seed[0].Content))
 	}
 	a := made(t, viewtest.Run{ID: "aaaaaaaaaa", Name: "one", Tasks: 4, Size: 4, Fold: true, Refuse: refuse, Edit: askTruth})
-	b := made(t, viewtest.Run{ID: "bbbbbbbbbb", Name: "two", Tasks: 4, Size: 4, Reward: func(int, int) float64 { return 1 }})
+	b := made(t, viewtest.Run{ID: "bbbbbbbbbb", Name: "two", Tasks: 4, Size: 4, Reward: func(int, int) float64 { return 1 }, Edit: askTruth})
 	base := serve(t, a, b)
 	ctx := browser(t)
 	for _, q := range []struct {
