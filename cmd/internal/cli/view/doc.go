@@ -16,8 +16,8 @@
 //  7. Without JavaScript, everything works except live updates, keys, the marks on found text and the numbers of a token.
 //  8. The page of a run, the list of runs and a comparison with a part of a run follow their jobs (live.go,
 //     assets/live.js). They get the final state before the server ends, say so while it cannot be reached, and go on
-//     when it is back. What a reader sees never scrolls. A table with rows changes only after a click, except in the
-//     list and in a comparison. unfinished.go says what a run still lacks.
+//     when it is back. What a reader sees never scrolls. If the table of a run has rows, it gets more only after a
+//     click, or when the server ends. unfinished.go says what a run still lacks.
 //
 // The pages and their files:
 //

@@ -79,13 +79,16 @@ const renewNumbers = async () => {
 	$("#news").textContent = `${more} new: show`;
 };
 
-const renewRun = (runs) => {
+const renewRun = async ({ runs, isLast }) => {
 	const now = runs[run], inTable = $("#fresh").dataset;
 	// A server that has started again sends no events about an evaluation until somebody asks for its page.
 	if (!now) return renewPage();
 	const isLoaded = "loading" in inTable && now.ready;
 	const isFilled = $(".rows td.none") && (now.rollouts !== Number(inTable.rollouts) || !now.running); // nobody reads an empty table
-	return isLoaded || isFilled ? renewPage() : renewNumbers();
+	if (isLoaded || isFilled) return renewPage();
+	await renewNumbers();
+	// The reader cannot ask for the new rows later. They come after the numbers, because a search can outlast the server.
+	if (isLast && now.rollouts !== Number(inTable.rollouts)) await renewPage();
 };
 
 // A page is renewed when its stamp changes. followed is nothing on a page that does not follow a job.
@@ -128,7 +131,7 @@ const receive = (news) => {
 	queue = queue.then(async () => {
 		if (news !== newest) return;
 		const stamp = followed.stampOf(news.runs);
-		if (stamp !== shownStamp) await followed.renew(news.runs);
+		if (stamp !== shownStamp || news.isLast) await followed.renew(news);
 		if (newest.trouble) return;
 		shownStamp = stamp;
 		sayTrouble(news.isLast ? "ended" : undefined);

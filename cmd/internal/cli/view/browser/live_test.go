@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -75,7 +76,8 @@ func (p process) kill(t *testing.T) {
 }
 
 // heldJob writes a job of four tasks. Three get the rewards 1, 0.25 and 0 at once, and the last gets 1 after finish.
-func heldJob(t *testing.T) (file string, finish func()) {
+// asks counts the requests for the last reward.
+func heldJob(t *testing.T, asks *atomic.Int32) (file string, finish func()) {
 	t.Helper()
 	held := make(chan struct{})
 	finish = sync.OnceFunc(func() { close(held) })
@@ -88,6 +90,7 @@ func heldJob(t *testing.T) (file string, finish func()) {
 		scores := []float64{}
 		for _, s := range asked.Samples {
 			if s.Task == "d" {
+				asks.Add(1)
 				<-held
 			}
 			scores = append(scores, map[string]float64{"a": 1, "b": 0.25, "d": 1}[s.Task])
@@ -127,7 +130,7 @@ func openTab(t *testing.T, ctx context.Context, address string) context.Context 
 func TestThePagesOfRunViewGetTheEndAndComeBack(t *testing.T) {
 	t.Parallel()
 	focus, dir := program(t), filepath.Join(t.TempDir(), "run")
-	file, finish := heldJob(t)
+	file, finish := heldJob(t, new(atomic.Int32))
 	job := start(t, focus, "first", "run", file, "--out", dir, "--view=127.0.0.1:0")
 	address := job.address(t)
 	ctx := browser(t)
@@ -136,6 +139,8 @@ func TestThePagesOfRunViewGetTheEndAndComeBack(t *testing.T) {
 	tabs := []context.Context{first, openTab(t, ctx, "http://"+address+"/")}
 	says(t, first, ".facts", "mean reward 0.417")
 	says(t, first, ".title .state", "running")
+	// An empty table fills itself at any time. That of the second tab stands for a table with rows.
+	until(t, tabs[1], `(document.querySelector("td.none")?.removeAttribute("class"), true)`)
 
 	finish()
 	require.NoError(t, job.Wait())
@@ -164,7 +169,8 @@ func TestThePagesOfRunViewGetTheEndAndComeBack(t *testing.T) {
 func TestPagesFollowAJobThatIsKilledAndResumed(t *testing.T) {
 	t.Parallel()
 	focus, dir := program(t), filepath.Join(t.TempDir(), "run")
-	file, finish := heldJob(t)
+	var asks atomic.Int32
+	file, finish := heldJob(t, &asks)
 	job := start(t, focus, "", "run", file, "--out", dir)
 	slowtest.WaitUntil(t, "the job has begun its run", func() bool {
 		_, err := os.Stat(filepath.Join(dir, "metrics.jsonl"))
@@ -199,12 +205,15 @@ func TestPagesFollowAJobThatIsKilledAndResumed(t *testing.T) {
 
 	job.kill(t)
 	says(t, page, ".ending", "The job was killed")
-	require.Equal(t, []string{"not complete"}, shown(t, page, ".state, #reach"))
+	says(t, page, ".state", "not complete")
+	require.Empty(t, shown(t, page, "#reach"))
 	says(t, list, ".state", "not complete")
 	says(t, comparison, ".ending", "has ended early")
 
 	t.Log("the job goes on, and is stopped")
+	before := asks.Load()
 	job = start(t, focus, "", "run", file, "--out", dir, "--resume", "--set", "run.drain=1ms")
+	slowtest.WaitUntil(t, "the job waits for the last reward", func() bool { return asks.Load() > before })
 	says(t, page, ".state", "running")
 	require.NoError(t, job.Process.Signal(os.Interrupt))
 	require.Error(t, job.Wait())
