@@ -2,10 +2,10 @@ package view
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 
@@ -24,7 +24,7 @@ func (p *runPage) LiveMeanReward() string {
 	if last.Scored == 0 {
 		return ""
 	}
-	return strconv.FormatFloat(last.Reward/float64(last.Scored), 'f', 3, 64)
+	return figures.Mean(last.Reward / float64(last.Scored))
 }
 
 // UnwrittenGroups counts the groups that the trainer got in the steps that the query names, and that no shard has.
