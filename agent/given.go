@@ -166,7 +166,7 @@ func (f *prefixPlayer) stepAt(turns []writtenTurn, i int) (*step, error) {
 	st := f.newStep(&f.current, byBudget)
 	last := i == len(turns)-1
 	if st.steps.left() < 1 && (!last || !st.finalAnswer) {
-		return nil, &UnreproducedError{i, fmt.Sprintf("the conversation has %d replies, and folds have taken %d of the %d steps: raise agent.max_steps, or set no_step in context", len(turns), st.steps.used-i, st.steps.limit)}
+		return nil, &UnreproducedError{i, fmt.Sprintf("the conversation has %d replies, and folds have taken %d of the %d turns: raise agent.max_steps, or set no_step in context", len(turns), st.steps.used-i, st.steps.limit)}
 	}
 	// A solved conversation may come from a job with fewer steps. If it has the request for a final answer, its last
 	// reply is played as the final answer.

@@ -75,7 +75,7 @@ func TestWhatEndsTheGivenTurnsAtAFold(t *testing.T) {
 		{name: "given tokens are not sampled", cfg: Config{MaxRolloutTokens: 20, MaxResponseTokens: 2}, notes: []string{"good"}, given: 5, requests: 2},
 		{name: "the folds leave the final answer", cfg: Config{MaxSteps: 7}, notes: []string{"good"}, given: 5, requests: 2},
 		{name: "no final answer", cfg: Config{MaxSteps: 7, FinalAnswer: new(false)}, notes: []string{"good"}, refusal: "turn 5: "},
-		{name: "too few steps", cfg: Config{MaxSteps: 6}, notes: []string{"good"}, refusal: "folds have taken 2 of the 6 steps"},
+		{name: "too few steps", cfg: Config{MaxSteps: 6}, notes: []string{"good"}, refusal: "folds have taken 2 of the 6 turns"},
 		{name: "no room", cfg: Config{Context: keepAll}, window: unfolded[3].Context.Len() - 1, given: 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {

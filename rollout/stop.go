@@ -41,7 +41,7 @@ var stops = map[StopReason]struct {
 }{
 	StopAnswered:      {stopOrdinary, "The policy gave its final answer."},
 	StopEnvDone:       {stopOrdinary, "The environment ended the episode."},
-	StopMaxSteps:      {stopAtLimit, "The step budget was spent before the environment ended the episode."},
+	StopMaxSteps:      {stopAtLimit, "The rollout reached its limit of turns before the environment ended the episode."},
 	StopMaxTokens:     {stopAtLimit, "The last reply reached a token limit or was ended in a loop, or the rollout's token budget was spent."},
 	StopContextFull:   {stopAtLimit, "The prompt left no room for a whole reply in the model's window."},
 	StopParseFailures: {stopOrdinary, "The policy made too many unusable attempts in a row."},
@@ -51,7 +51,7 @@ var stops = map[StopReason]struct {
 	StopPictureToken:  {stopUntrained, "The policy sampled a token that only a picture may have. The rollout is scored, but not trained."},
 	StopTimeLimit:     {stopAtLimit, "The policy's actions took longer than the time limit."},
 	StopProgramFailed: {stopOrdinary, "The agent program ended with an error after at least one turn."},
-	StopLot:           {stopOrdinary, "The search has stopped the rollout by lot. It keeps the rewards of its turns, and its outcome counts as 0."},
+	StopLot:           {stopOrdinary, "The search has stopped the rollout at random. It keeps the rewards of its turns, and its outcome counts as 0."},
 	StopCancelled:     {stopUnscored, "The job was stopped before the rollout ended."},
 	StopFailed:        {stopUnscored, "The infrastructure failed; the rollout has no reward."},
 }

@@ -34,7 +34,7 @@ func stopsOf(t *testing.T, id rollout.TreeID, c Config, reruns int) (stops []boo
 		for x, ok := s.Next(); ok; x, ok = s.Next() {
 			result := follow(s.Tree().Node(x.From), x, threeTurns)
 			if x.Stopped {
-				require.ErrorContains(t, s.Apply(result), "a lot has stopped it")
+				require.ErrorContains(t, s.Apply(result), "it was stopped at random")
 				result.Path = []Checkpoint{x.Stop(s.Tree().Node(x.From).State)}
 			}
 			require.NoError(t, s.Apply(result))

@@ -109,7 +109,7 @@ func (s *Search) check(r Result) error {
 		return fmt.Errorf("tree %s: the result of ticket %d has no checkpoint", s.tree.ID, r.Ticket)
 	}
 	if s.asked[r.Ticket].Stopped && r.End().State.Stop != rollout.StopLot {
-		return fmt.Errorf("tree %s: ticket %d was played, but a lot has stopped it: apply Expansion.Stop", s.tree.ID, r.Ticket)
+		return fmt.Errorf("tree %s: ticket %d was played, but it was stopped at random: apply Expansion.Stop", s.tree.ID, r.Ticket)
 	}
 	if h := s.asked[r.Ticket].Hint; h != nil {
 		if err := checkSaid(h.Say); err != nil {

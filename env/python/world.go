@@ -278,13 +278,13 @@ func (w *World) describe() {
 	case !game:
 		w.say("the model can call %s", strings.Join(tools, ", "))
 	default:
-		w.say("the model can call %s, and its other replies go to step. The attribute `tools` of %s overrides this list", strings.Join(tools, ", "), name)
+		w.say("the model can call %s, and its other replies go to the method `step`. To choose other tools, give %s an attribute `tools`", strings.Join(tools, ", "), name)
 	}
 	if w.cfg.Text == "" && w.loaded.Text == env.TextReply {
 		w.say("step gets the whole reply with its reasoning, as in the loop of its package. For the answer alone, set env.text: answer")
 	}
 	if why := w.loaded.IgnoresReward; why != "" {
-		w.warn(notice.EnvConvention, "get_reward", "%s.get_reward is not called, because %s. Only the rewards of step count", name, why)
+		w.warn(notice.EnvConvention, "get_reward", "%s.get_reward is not called, because %s. Only the rewards of the method `step` count", name, why)
 	}
 	if len(w.loaded.Unused) > 0 {
 		w.say("the model cannot call %s. If it should, list its tools in the class: tools = [%q]", strings.Join(w.loaded.Unused, ", "), w.loaded.Unused[0])

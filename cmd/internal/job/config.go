@@ -30,7 +30,8 @@ type Config struct {
 	// that each rollout is one reply, which `reward` scores.
 	Env config.Section `yaml:"env"`
 	// Reward scores the rollouts: a file such as score.py, a kind, or a list of them
-	// whose values are added up. It replaces the rewards that the environment gives. Default: the environment's own reward.
+	// whose values are added up. If the environment gives rewards too, the list must
+	// name the kind `env`; with the weight 0, they do not count. Default: the environment's own reward.
 	Reward []config.Section `yaml:"reward"`
 	// Mix lists the sources of a mixture. Each group comes from one of them. The job ends when the first
 	// source has no task left, or after `tasks.count` tasks, for which the sources begin again as often as

@@ -41,8 +41,11 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if err != nil {
 		return nil, fmt.Errorf("resume %s: read %s: %w", dir, rundir.RunName, err)
 	}
-	if old.Driven != p.Driven() {
-		return nil, fmt.Errorf("resume %s: a run that a trainer has started can only be continued by a trainer, and no other run can", dir)
+	if old.Driven && !p.Driven() {
+		return nil, fmt.Errorf("resume %s: a trainer has started this run, so only a trainer can continue it: choose another folder for this job", dir)
+	}
+	if !old.Driven && p.Driven() {
+		return nil, fmt.Errorf("resume %s: no trainer has started this run, so a trainer cannot continue it: choose another folder for the training", dir)
 	}
 	if err := CheckRules(dir); err != nil && !old.Driven && !rundir.IsComplete(dir) {
 		return nil, err

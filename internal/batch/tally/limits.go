@@ -130,7 +130,7 @@ func (l Limits) Cure(limit rollout.StopReason) string {
 	switch limit {
 	case rollout.StopMaxSteps:
 		if l.FoldSteps > 0 {
-			return "Folds use steps too, so raise agent.max_steps"
+			return "A fold counts as a turn too, so raise agent.max_steps"
 		}
 		return "Raise agent.max_steps"
 	case rollout.StopContextFull:

@@ -70,7 +70,7 @@ func TestTheLimitThatEndsMostRolloutsIsNamed(t *testing.T) {
 		"the default steps":      {paid, "", `^2 of 2 rollouts ended at the limit max_steps \(now 500\). That is the safety limit`},
 		"too few steps":          {unpaid, "agent: {max_steps: 3}", `now 3`},
 		"a forced answer":        {`"On.", 0.0, self.n == 4`, "agent: {max_steps: 3, final_answer: true}", `now 3`},
-		"folds take steps":       {paid, "agent: {max_steps: 4}\ncontext: {kind: summarize, trigger: turns}", "Folds use steps too"},
+		"folds take steps":       {paid, "agent: {max_steps: 4}\ncontext: {kind: summarize, trigger: turns}", "A fold counts as a turn too"},
 		"free folds":             {unpaid, "agent: {max_steps: 4}\ncontext: {kind: summarize, trigger: turns, no_step: true}", "Raise agent.max_steps$"},
 		"long observations":      {`"On. " * 200, 0.0, False`, "agent: {max_response_tokens: 100}", `Raise agent.max_response_tokens \(now 100`},
 		"a full context":         {`"On. " * 300000, 0.0, False`, "agent: {max_steps: 200}", "context_full.*add a fold with `context: summarize`$"},

@@ -1,7 +1,7 @@
 """The rules for --advantage-estimator ppo, with which slime and miles train a critic.
 
 `trainers.slime_advantages` then gives the trainer each sequence's `return` as that sequence's reward. miles' own GAE
-has the rule of `focus_rollouts.gae`. slime's counts observations as steps, so its hook must replace it.
+has the rule of `focus_rollouts.gae`. slime's treats observations as actions, so its hook must replace it.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ def hook_problems(args: Namespace) -> dict[str, object]:
     # With that file, slime removes the critic's hook. Only at λ = 1 does it not matter which tokens are steps.
     skips_hook = path and float(critic["lambd"]) != 1
     return {
-        f"slime's own GAE counts observations as steps: add {flag}": lacks_hook,
+        f"slime's own GAE treats the tokens of observations as actions: add {flag}": lacks_hook,
         f"a critic cannot discount across folds: remove `gamma` from {path}": path and discounts,
         f"slime gives the critic of {path} no hook for advantages: add `lambd: 1` to its overrides there": skips_hook,
     }
