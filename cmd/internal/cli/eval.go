@@ -105,6 +105,9 @@ func runEval(c *cobra.Command, r *job.Registry, file string, o evalOptions) erro
 	if err := o.checkResume(); err != nil {
 		return refused(err)
 	}
+	if err := o.supplyPolicy(file); err != nil {
+		return refused(err)
+	}
 	o.countGiven = c.Flags().Changed("count")
 	if !c.Flags().Changed("above") {
 		if err := o.takeAboveOfJob(r, file); err != nil {

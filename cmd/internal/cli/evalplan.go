@@ -61,6 +61,25 @@ func (j *evalJob) add(format string, args ...any) {
 	j.set = append(j.set, fmt.Sprintf(format, args...))
 }
 
+// supplyPolicy lets --model evaluate a job that has no policy, such as one that gets its policy from a trainer.
+func (o *evalOptions) supplyPolicy(file string) error {
+	if len(o.models) == 0 {
+		return nil
+	}
+	j, err := readEvalJob(file, o.trained, o.set)
+	if err != nil {
+		return err
+	}
+	keys, err := j.user.Written()
+	if err != nil {
+		return err
+	}
+	if keys["policy"] == nil {
+		o.trained = append(slices.Clone(o.trained), "policy=local")
+	}
+	return nil
+}
+
 // takeAboveOfJob lets the evaluation count as a success what the job does.
 func (o *evalOptions) takeAboveOfJob(r *job.Registry, file string) error {
 	j, err := readEvalJob(file, o.trained, o.set)

@@ -177,10 +177,10 @@ func (s *Session) fill(from *schedule, n int, began time.Time) (*Batch, error) {
 	case from != s.schedule:
 		return nil, errors.New("a state was loaded while the batch was being filled")
 	case len(s.run.Schedule.WithoutTasks) > 0:
-		return nil, fmt.Errorf("these sources have no tasks of their own: %s. Give each the key `tasks`, or pass your dataset rows to job.play",
+		return nil, fmt.Errorf("these sources have no tasks of their own: %s. Give each the key `tasks`, or pass your dataset to the trainer or to job.play",
 			strings.Join(s.run.Schedule.WithoutTasks, ", "))
 	case from.planned == 0:
-		return nil, errors.New("the job has no tasks of its own: give it the key `tasks`, or pass your dataset rows to job.play")
+		return nil, errors.New("the job has no tasks of its own: give it the key `tasks`, or pass your dataset to the trainer or to job.play")
 	case len(places) < n:
 		return nil, s.tooFew(len(places), n, from.order.Due(served))
 	case !s.weights.usable():

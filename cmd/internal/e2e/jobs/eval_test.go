@@ -22,6 +22,14 @@ func evaluated(t *testing.T, args ...string) (r evaluate.Report, out, errs strin
 	return r, out, errs
 }
 
+func TestEvalGivesAJobOfATrainerThePolicyOfItsModel(t *testing.T) {
+	const job = "env: calculator\ntasks: {count: 1}\nagent: {max_tokens: 48}\n"
+	with, _, _ := evaluated(t, jobFile(t, job+"policy: local\n"), "--count=2", "--rollouts=1", "--model", modelDir)
+	without, _, _ := evaluated(t, jobFile(t, job), "--count=2", "--rollouts=1", "--model", modelDir)
+	require.Equal(t, 2, without.Results[0].Scored)
+	require.Equal(t, with.Results[0].Tasks, without.Results[0].Tasks)
+}
+
 func TestEval(t *testing.T) {
 	slowtest.Mark(t)
 	file := jobFile(t, "env: {kind: calculator, split: train, max_ops: 3}\npolicy: tinylm\ntasks: {count: 3}\nsearch: {kind: tree-grpo}\nagent: {max_tokens: 96}\n")
