@@ -48,7 +48,7 @@ environments make tasks with another seed than the job, and these can repeat its
 If the job has a dataset, name one that you do not train on with --set tasks=test.parquet;
 tasks.system and tasks.columns stay. A mixture is also reported by source.
 
-With --model, a checkpoint folder takes the place of the embedded model; several are compared.
+With --model, the local engine runs that checkpoint in place of the job's model; several are compared.
 Without it, the policy of the job is evaluated, for example a vLLM server with new weights. To compare
 with an earlier result, save it with --json and name the file with --against. Only tasks with the same
 prompt, ground truth and columns are compared; their system prompts may differ.

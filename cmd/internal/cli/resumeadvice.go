@@ -72,7 +72,7 @@ func adviceForRun(sum job.Summary, dir string) string {
 	case blame.ResumeHelps:
 		return "When the cause has passed, the same command with --resume continues the run"
 	case blame.ResumeAfterFix:
-		return "--resume helps only after you fix the cause. If it refuses your changes, " + newRun
+		return "After you have fixed the cause, --resume continues the run. If it refuses your changes, " + newRun
 	case blame.ResumeCannotHelp:
 		if !sum.Stopped {
 			return "--resume cannot help, because all tasks have been run"

@@ -58,7 +58,7 @@ var endsOfARun = []struct {
 	{"program", "typo", blame.ResumeCannotHelp, "--resume cannot help"},
 	{"reward", "raise ConnectionError('down')", blame.ResumeHelps, "the same command with --resume continues"},
 	{"step", "raise ConnectionError('down')", blame.ResumeHelps, "the same command with --resume continues"},
-	{"reward", "import absent_package", blame.ResumeAfterFix, "--resume helps only after"},
+	{"reward", "import absent_package", blame.ResumeAfterFix, "After you have fixed the cause, --resume continues"},
 	{"reward", "raise RuntimeError('busy')", blame.ResumeUnknown, "cannot tell whether --resume helps"},
 	{"step", "raise RuntimeError('busy')", blame.ResumeUnknown, "cannot tell whether --resume helps"},
 }
@@ -131,10 +131,10 @@ func TestEachEndOfARunHasAnAnswer(t *testing.T) {
 		{"refused at the start", job.Summary{}, job.Refused(io.EOF), "", ""},
 		{"a signal", stopped, nil, blame.ResumeHelps, ""},
 		{"files that are not valid", job.Summary{Dir: "runs/a"}, io.EOF, blame.ResumeCannotHelp, "all tasks have been run"},
-		{"refused in the middle", stopped, job.Refused(io.EOF), blame.ResumeAfterFix, "--resume helps only after"},
+		{"refused in the middle", stopped, job.Refused(io.EOF), blame.ResumeAfterFix, "After you have fixed the cause, --resume continues"},
 		{"a full disk", stopped, syscall.ENOSPC, blame.ResumeAfterFix, "when the disk can be written to again"},
 		{"a bad row", stopped, job.ErrBadRow, blame.ResumeAfterFix, "--resume --set tasks.skip_bad_rows"},
-		{"refused requests", stopped, &engine.GaveUpError{Refused: 3, Last: typo}, blame.ResumeAfterFix, "--resume helps only after"},
+		{"refused requests", stopped, &engine.GaveUpError{Refused: 3, Last: typo}, blame.ResumeAfterFix, "After you have fixed the cause, --resume continues"},
 		{"failures of several kinds", stopped, &engine.GaveUpError{Mixed: true, Last: typo}, blame.ResumeUnknown, "cannot tell"},
 		{"any other error", stopped, io.EOF, blame.ResumeUnknown, "cannot tell"},
 	} {
