@@ -120,8 +120,9 @@ class JobKeys(TypedDict, total=False):
     python: Python
     """Says how the `python` files of the job run."""
     reward: Reward
-    """Scores the rollouts: a file such as score.py, a kind, or a list of them whose values are added up. It
-    replaces the rewards that the environment gives. Default: the environment's own reward."""
+    """Scores the rollouts: a file such as score.py, a kind, or a list of them whose values are added up. If the
+    environment gives rewards too, the list must name the kind `env`; with the weight 0, they do not count.
+    Default: the environment's own reward."""
     run: Run
     """Sets how many rollouts run at the same time, and what happens when one fails."""
     sampling: Sampling

@@ -10,10 +10,10 @@ class Agent(TypedDict, total=False):
     """Limits each rollout."""
 
     final_answer: bool | None
-    """Gives the model one more turn to answer after the last of its `agent.max_steps`. Default: the context
-    manager decides, but `env: terminal`, or an environment whose `step` reads the replies, gets no such turn
-    unless `agent.final_instruction` is set. Neither does a Python class with tools, if nothing in the job can
-    read the answer."""
+    """Gives the model one more turn to answer after it has used all turns of `agent.max_steps`. Unless this key or
+    `agent.final_instruction` is set, three environments get no such turn: `env: terminal`, one whose method
+    `step` reads the replies, and a Python class with tools if nothing in the job can read the answer. Default:
+    the context manager decides."""
     final_instruction: _forms.Text
     """The user message that asks for the final answer when no turns are left. Default: a short request to answer
     now."""
@@ -30,7 +30,7 @@ class Agent(TypedDict, total=False):
     """Cuts a reply that loops for this many tokens; see `focus help jobs`. The reply counts as truncated. 3000
     leaves real tables, grids and code alone. Default: no limit."""
     max_reply_tokens: int
-    """The maximum number of tokens of a whole reply, also where `agent.max_tokens` limits only a chunk of it.
+    """The maximum number of tokens of a whole reply, also where `agent.max_tokens` limits only one segment of it.
     Default: no limit."""
     max_response_tokens: int
     """The maximum number of tokens of one training sequence after its prompt: the replies and the tool results
@@ -43,8 +43,8 @@ class Agent(TypedDict, total=False):
     folds with `no_step`. With `agent.final_answer` the model gets one more turn after them. Default: a safety
     limit of 500, at which the rollout counts as truncated."""
     max_tokens: int
-    """The maximum number of tokens of one reply. Default: all the room in its context. Where each chunk of
-    `context: segments` counts as a turn, the key limits the chunk."""
+    """The maximum number of tokens of one reply. Default: all the room in its context. If `context: segments`
+    counts each segment as a turn, this key limits one segment instead."""
     stop: Sequence[_forms.Text]
     """Lists strings that end a reply, such as `</search>`, except in its reasoning. Folds and judges do not use
     them. Default: none."""

@@ -228,18 +228,18 @@ class ContextPython(TypedDict, total=False):
 
 
 class ContextSegments(TypedDict, total=False):
-    """samples each reply in chunks, so that a search can branch within it"""
+    """samples each reply in parts, so that a search can branch within it"""
 
     kind: Required[Literal["segments"]]
-    """samples each reply in chunks, so that a search can branch within it"""
+    """samples each reply in parts, so that a search can branch within it"""
     no_step: bool
-    """Lets `agent.max_steps` and `agent.max_tokens` count whole replies, and not chunks. They always do with
-    `stop`, tools, a named parser or other managers. Default false."""
+    """Lets `agent.max_steps` and `agent.max_tokens` count whole replies, and not segments. They count whole
+    replies anyway if the job has `stop`, tools, a named parser or other managers. Default false."""
     stop: Sequence[_forms.Text]
-    """Ends a chunk on the token that completes one of these texts. They also count in the reasoning. Default:
+    """Ends a segment on the token that completes one of these texts. They also count in the reasoning. Default:
     none."""
     tokens: int
-    """The maximum number of tokens of one chunk. Required, at least 1."""
+    """The maximum number of tokens of one segment. Required, at least 1."""
 
 
 class ContextSummarize(TypedDict, total=False):

@@ -253,9 +253,9 @@ class EnvPython(TypedDict, total=False):
     """Passed to the class or function."""
     branching: _forms.Text
     """Says how a tree search continues a rollout more than once. With `copy` it uses copy.deepcopy; with `replay`
-    it runs the actions again in a new object. Default: what the attribute `branching` of the class says, and
-    `copy` if it has a method `__deepcopy__`. Otherwise focus copies as long as the code changes no file or
-    global container, and uses no process or socket."""
+    it runs the actions again in a new object. If neither this key nor the class chooses, focus copies as long
+    as the code changes no file or global container, and uses no process or socket. Default: the attribute
+    `branching` of the class, or `copy` if the class has a method `__deepcopy__`."""
     convention: _forms.Text
     """Says how a class of yours is run. With trl its methods are tools; with gymnasium its method `step` gets the
     reply. Default: gymnasium if `step` returns three or more values, which a type hint can declare. With trl

@@ -100,12 +100,13 @@ class PolicyScripted(TypedDict, total=False):
     kind: Required[Literal["scripted"]]
     """replies from a list or a file, to try a job without a model; its rollouts cannot be trained on"""
     path: _forms.Text | Sequence[Any] | _forms.ServedPolicy
-    """A list, or a YAML file with one. A list of replies answers the requests of each rollout in their order, also
-    those for notes, and its last reply repeats. A reply is a text, a tool call with `name` and `arguments`, or
-    a list of these, which the branches take in turn. Or the list has entries with `prompt` and `turns`. A
-    request uses the first entry whose `prompt` occurs before the first reply, and whose `contains` occurs
-    anywhere in what the model sees. `turns` has a list of replies for each turn, and the seed picks one. Later
-    turns use the last list."""
+    """A list, or a YAML file with a list. The list has one of two forms. In the simple form, it has replies. They
+    answer the requests of each rollout in order, also the requests for notes, and the last reply repeats. A
+    reply is a text, or a tool call with `name` and `arguments`. It can also be a list of such replies, of which
+    each branch takes the next one. In the other form, the list has entries with `prompt`, `contains` and
+    `turns`. A request uses the first entry that fits it: the text of `prompt` must occur before the first
+    reply, and that of `contains` anywhere in what the model sees. `turns` has a list of replies for each turn,
+    from which the seed picks one. If the rollout has more turns, they use the last list."""
 
 
 class PolicyServer(TypedDict, total=False):

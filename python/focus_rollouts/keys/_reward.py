@@ -247,5 +247,6 @@ type OneReward = (
     | _forms.Code
 )
 type Reward = OneReward | Sequence[OneReward]
-"""Scores the rollouts: a file such as score.py, a kind, or a list of them whose values are added up. It
-replaces the rewards that the environment gives. Default: the environment's own reward."""
+"""Scores the rollouts: a file such as score.py, a kind, or a list of them whose values are added up. If the
+environment gives rewards too, the list must name the kind `env`; with the weight 0, they do not count.
+Default: the environment's own reward."""

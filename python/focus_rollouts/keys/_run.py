@@ -21,9 +21,9 @@ class Run(TypedDict, total=False):
     of the run. Default: your source files, the files that they name in quotes, and what lies beside a reward's
     command."""
     give_up_after: int
-    """Stops the job after this many failed rollouts in a row. Default: twice `run.concurrency`. Without that key
-    it is 512, or twice the rollouts in flight if that is more. Under the default, the failures must also come
-    from four groups. A negative number means never."""
+    """Stops the job after this many failed rollouts in a row. If you do not set it, the failures must also come
+    from at least four groups. Default: twice `run.concurrency`. Without `run.concurrency` it is 512, or twice
+    the rollouts in flight if that is more. A negative number means never."""
     log_format: _forms.Text
     """The format of standard error: text, or json with times and levels. Workers ignore it. The flag --log-format
     takes precedence. Default text."""
