@@ -121,11 +121,11 @@ type taskName struct {
 // drawAcrossUpdates returns the next draw of a task whose call lets updates pass. Such calls come from many threads.
 // Each task has a counter of its own, so that the order of their arrival does not decide their seeds.
 //
-// The draws of a life are 1<<36 numbers, and these take the upper half. Where they begin depends on the first version,
+// These take the upper half of the draws of a life. Where they begin depends on the first version,
 // because a plug-in starts a new run after a restart. Otherwise each task would get the seeds of its first epoch again.
 func (s *Session) drawAcrossUpdates(t rollout.Task) int {
 	name := taskName{t.Source, t.ID}
 	s.taskDraws[name]++
 	first := int(rollout.DeriveSeed("first draw", string(s.cfg.Version)) % (1 << 34))
-	return s.life.Number<<36 + 1<<35 + first + s.taskDraws[name]
+	return s.life.Number*rundir.DrawsPerLife + rundir.AcrossUpdates + first + s.taskDraws[name]
 }

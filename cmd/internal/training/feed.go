@@ -31,7 +31,7 @@ func (s *Session) newDraw(g *group) int {
 		number = s.lastDraws[source] + 1
 	}
 	s.lastDraws[source] = number
-	return s.life.Number<<36 + rundir.Epochs + number
+	return s.life.Number*rundir.DrawsPerLife + rundir.Epochs + number
 }
 
 // Next implements [engine.Feed]. The trainer's own tasks come first, because it waits for all of them.

@@ -51,11 +51,18 @@ const RolledBack = "rolled-back"
 // tasks that it plays anew.
 const Epochs = 1 << 26
 
+// DrawsPerLife is how many draws each life of a training has. Those from AcrossUpdates on, the upper half, are for the
+// groups that an asynchronous trainer asks for.
+const (
+	DrawsPerLife  = 1 << 36
+	AcrossUpdates = DrawsPerLife / 2
+)
+
 // LifeOfDraw returns the life of the training in which a group with this draw began.
-func LifeOfDraw(draw int) int { return draw >> 36 }
+func LifeOfDraw(draw int) int { return draw / DrawsPerLife }
 
 // IsAcrossUpdates reports whether an asynchronous trainer has asked for the group with this draw.
-func IsAcrossUpdates(draw int) bool { return draw&(1<<35) != 0 }
+func IsAcrossUpdates(draw int) bool { return draw%DrawsPerLife >= AcrossUpdates }
 
 // AppendTo adds the step to the run in dir, in one write. Call it from one goroutine at a time.
 func (s Step) AppendTo(dir string, sizeLimit SizeLimit) error {
