@@ -66,12 +66,12 @@ func Delete(claim *Claim, dir string) error {
 	return nil
 }
 
-// DeleteRows deletes all that a run has made of its replies, so that it can be made again. run.json, the log of replies
-// and the pictures that the log names stay. The folder is locked.
+// DeleteRows deletes all that a run has made of its replies, so that it can be made again. run.json, origin.json,
+// the log of replies and the pictures that the log names stay. The folder is locked.
 func DeleteRows(claim *Claim, dir string) error {
 	stays := func(pattern string) bool {
 		folder := path.Dir(pattern)
-		return pattern == RunName || folder == RepliesName || folder == picture.Folder
+		return pattern == RunName || pattern == originName || folder == RepliesName || folder == picture.Folder
 	}
 	return deleteMatches(claim, dir, slices.DeleteFunc(slices.Clone(filesOfRun), stays))
 }
