@@ -1,6 +1,6 @@
 """Writes origin.json into each run of a training. It tells the viewer which earlier run this one continues.
 
-internal/batch/rundir/origin.go has the fields.
+internal/batch/rundir/origin.go has the fields. Only the viewer needs these files, so a training goes on without them.
 """
 
 from __future__ import annotations
@@ -34,12 +34,13 @@ class Origins:
         self._step = None
         if checkpoint:
             # The checkpoint of an earlier release names no run, and the viewer then goes by the number of its step.
-            with contextlib.suppress(OSError, ValueError, KeyError):
+            with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
                 self._run = json.loads(pathlib.Path(checkpoint, _IN_CHECKPOINT).read_text())["id"]
 
     def save(self, checkpoint: pathlib.Path) -> None:
         """Names the run in the folder of a checkpoint."""
-        (checkpoint / _IN_CHECKPOINT).write_text(json.dumps({"id": self._run}))
+        with contextlib.suppress(OSError):
+            (checkpoint / _IN_CHECKPOINT).write_text(json.dumps({"id": self._run}))
 
     def start[J](self, folder: str, step: int, start_job: Callable[[], J]) -> J:
         """Starts the job of a run that begins after so many steps. Call `reach` when that job is the one to stay.
@@ -52,14 +53,15 @@ class Origins:
         self._started = uuid.uuid4().hex
         origin = {"id": self._started, "began": time.time(), "step": step, "after": after}
         file = pathlib.Path(folder, "origin.json")
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(json.dumps(origin | {"uninterrupted": uninterrupted}) + "\n")
+        with contextlib.suppress(OSError):
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(json.dumps(origin | {"uninterrupted": uninterrupted}) + "\n")
         try:
             return start_job()
         except BaseException:
-            if not file.with_name("run.json").exists():  # A job that is refused leaves no folder.
-                with contextlib.suppress(OSError):
-                    file.unlink()
+            with contextlib.suppress(OSError):
+                if not file.with_name("run.json").exists():  # A job that is refused leaves no folder.
+                    file.unlink(missing_ok=True)
                     file.parent.rmdir()
             raise
 
