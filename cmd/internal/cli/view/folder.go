@@ -45,6 +45,9 @@ type contents struct {
 	notices  []notice.Warning
 	trouble  string
 	broken   bool
+	// hasFailed says that a file could not be read, and stepsFailed that it was the log of the steps or of the evaluations.
+	// A missing manifest is trouble but no failure: a further try gives the same.
+	hasFailed, stepsFailed bool
 	*trained
 }
 
@@ -83,7 +86,7 @@ func (f *folder) look() *contents {
 	c := &contents{running: running, isRun: rundir.IsRun(f.dir)}
 	c.read(f.dir)
 	logs := len(stamps) - 2 // the logs of the steps and of the evaluations come last
-	if f.now != nil && f.now.trouble == "" && slices.Equal(stamps[logs:], f.stamps[logs:]) {
+	if f.now != nil && !f.now.stepsFailed && slices.Equal(stamps[logs:], f.stamps[logs:]) {
 		c.trained = f.now.trained
 	} else {
 		c.readTrained(f.dir)
@@ -92,7 +95,7 @@ func (f *folder) look() *contents {
 		f.rows.Store(c.rows)
 	}
 	f.now, f.stamps = c, stamps
-	f.isSettled = !running && c.trouble == "" && !slices.ContainsFunc(stamps, fileStamp.isNew)
+	f.isSettled = !running && !c.hasFailed && !slices.ContainsFunc(stamps, fileStamp.isNew)
 	return c
 }
 
@@ -110,6 +113,7 @@ func (f *folder) glance() *contents {
 func (c *contents) note(err error) {
 	if err != nil {
 		c.trouble = err.Error()
+		c.hasFailed = c.hasFailed || !errors.Is(err, dataset.ErrNoRun)
 	}
 }
 
@@ -142,8 +146,10 @@ func (c *contents) read(dir string) {
 func (c *contents) readTrained(dir string) {
 	t, err := rundir.ReadTraining(dir, rundir.Training{})
 	c.note(err)
+	c.stepsFailed = err != nil
 	evaluations, err := rundir.ReadEvaluations(dir, t)
 	c.note(err)
+	c.stepsFailed = c.stepsFailed || err != nil
 	c.trained = &trained{withShownMetrics(t.Steps), withShownMetrics(t.Undone), evaluations}
 }
 
