@@ -102,6 +102,7 @@ def viewer(run: Path) -> Iterator[tuple[int, Callable[[str], str]]]:
 def peak_of_viewer(run: Path) -> float:
     """Returns the peak MB of a viewer that has read the whole index, and has shown the first page."""
     with viewer(run) as (pid, get):
+        get("/")  # The viewer indexes a run when a page asks for it.
         while not all(state["ready"] for state in json.loads(get("/events?once")).values()):
             time.sleep(0.5)
         assert 'href="rollout/' in get("/")

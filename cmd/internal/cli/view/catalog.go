@@ -21,7 +21,7 @@ type catalog struct {
 	makeRun func() *run
 
 	mu sync.Mutex
-	// runs are in the order in which they were found, so that a new one does not change the name of another.
+	// runs are in the order in which they were found, so that a new one does not move the rows of the list.
 	runs []*run
 	// next is the earliest time for the next search.
 	next   time.Time

@@ -6,6 +6,7 @@
 //  1. The first page needs no shard. It shows manifest.json, run.json and metrics.jsonl.
 //  2. The index of each shard (see [dataset.Run.Index]) is read in the background. Pages work on what
 //     is indexed and say how much that is. It is kept in a small form (packed.go). /metrics needs no index.
+//     Only a run that a page has opened keeps its index. Of the others, the list keeps a few figures (listrow.go).
 //  3. A page about one rollout or one tree reads only its record batches.
 //     Turns and notes are written in parts (parts.go), and only those of one part are decoded.
 //  4. The address has the whole state of a page. All links are relative, so any proxy prefix works.

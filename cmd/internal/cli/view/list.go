@@ -4,18 +4,34 @@ import (
 	"net/http"
 	"slices"
 	"time"
-
-	"focus/dataset"
 )
 
 // listed is a run or a training in the list of runs.
 type listed struct {
 	*snapshot
 	R string
+	// figures is nil if a page has opened the run. Otherwise it stands in for the index, which the snapshot lacks.
+	figures *rowFigures
+	// isCounted says that figures covers all shards of the snapshot.
+	isCounted bool
 }
 
 // Summary has the figures of its row.
-func (l listed) Summary() dataset.Summary { return l.facts().sum }
+func (l listed) Summary() rowFigures {
+	if l.figures == nil {
+		return figuresOf(l.snapshot)
+	}
+	return *l.figures
+}
+
+// Ready reports whether the row counts all shards.
+func (l listed) Ready() bool { return l.isCounted || l.figures == nil && l.snapshot.Ready() }
+
+// Loading is [snapshot.Loading] for the row.
+func (l listed) Loading() bool { return !l.Running && !l.Ready() }
+
+// Damaged reports whether a shard cannot be read.
+func (l listed) Damaged() bool { return l.Summary().isDamaged }
 
 // listPatience is how long the list waits for the indexes of all its small runs together.
 const listPatience = 4 * patience
@@ -25,11 +41,13 @@ func (s *Server) listed() (all []listed) {
 	began := time.Now()
 	runs, names := s.named()
 	for i, r := range runs {
-		now := r.look()
-		if !now.Ready() && time.Since(began) < listPatience {
-			now = r.ready()
+		l := r.listed(s.counters)
+		if !l.Ready() && time.Since(began) < listPatience {
+			r.waitForRow()
+			l = r.listed(s.counters)
 		}
-		all = append(all, listed{now, names[i]})
+		l.R = names[i]
+		all = append(all, l)
 	}
 	return all
 }
@@ -55,12 +73,12 @@ func (p listPage) HasTraining() bool {
 
 // list shows the runs. A single one opens at once.
 func (s *Server) list(w http.ResponseWriter, r *http.Request) {
-	p := listPage{page: page{Root: "./", Title: "Runs"}, Runs: s.listed()}
-	if len(p.Runs) == 1 && !p.Runs[0].IsEmpty() {
-		w.Header().Set("Location", p.Runs[0].R+"/")
+	if runs, names := s.named(); len(runs) == 1 && !runs[0].look().IsEmpty() {
+		w.Header().Set("Location", names[0]+"/")
 		w.WriteHeader(http.StatusSeeOther)
 		return
 	}
+	p := listPage{page: page{Root: "./", Title: "Runs"}, Runs: s.listed()}
 	for i, l := range p.Runs {
 		p.Refresh = p.Refresh || l.Loading()
 		if l.R == r.URL.Query().Get("compare") {

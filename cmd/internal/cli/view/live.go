@@ -41,8 +41,13 @@ func (s *Server) changes() map[string]change {
 	for name, e := range s.evaluations.named() {
 		note(name, e.ready())
 	}
-	for _, l := range s.listed() {
-		note(l.R, l.snapshot)
+	runs, names := s.named()
+	for i, r := range runs {
+		if row, isOnlyRow := r.changeOfRow(); isOnlyRow {
+			out[names[i]] = row
+		} else {
+			note(names[i], r.ready())
+		}
 	}
 	return out
 }

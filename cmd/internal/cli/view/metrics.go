@@ -5,9 +5,7 @@ import (
 	"sync"
 
 	"focus/cmd/internal/cli/metrics/progress"
-	"focus/dataset"
 	"focus/internal/batch/rundir"
-	"focus/rollout"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -27,16 +25,9 @@ type collector struct{ *Server }
 func (c collector) Describe(chan<- *prometheus.Desc) {}
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	var files []rundir.File
-	var ids []rollout.RunID
-	runs := c.shown()
-	for _, r := range runs {
-		f := r.about()
-		files = append(files, f)
-		ids = append(ids, f.RunID)
-	}
-	for i, name := range namesOf(ids) {
-		runs[i].collect(out, prometheus.Labels{"run": name, "name": files[i].Name})
+	runs, names := c.named()
+	for i, r := range runs {
+		r.collect(out, prometheus.Labels{"run": names[i], "name": r.about().job})
 	}
 }
 
@@ -72,16 +63,4 @@ func (r *run) collect(out chan<- prometheus.Metric, ofRun prometheus.Labels) {
 		}
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("focus_"+name, help, keys, ofRun), kind, value, values...)
 	})
-}
-
-// about returns run.json. Unlike [run.look] it reads no file that grows with the run, unless run.json has no id.
-func (r *run) about() rundir.File {
-	f, _ := rundir.Read(r.first.dir) // the page of the run shows the error
-	if f.RunID != "" {
-		return f
-	}
-	if rows, err := dataset.Read(r.first.dir); err == nil {
-		f.RunID = rows.Manifest.RunID
-	}
-	return f
 }

@@ -42,7 +42,7 @@ func TestAScrapeNamesRunsAsThePagesDo(t *testing.T) {
 	s := unread(t, made(t, run), made(t, run), onlyShards, t.TempDir())
 	_, metrics := get(t, s, "/metrics")
 	_, names := s.named()
-	require.Equal(t, []string{"01234567", "01234567-2", "abcdefgh", "4"}, names)
+	require.Regexp(t, `^01234567-\w{8} 01234567-\w{8} abcdefgh \w{8}$`, strings.Join(names, " "))
 	for _, name := range names {
 		assert.Contains(t, metrics, `focus_running{name="",run="`+name+`"} 0`+"\n")
 	}

@@ -28,7 +28,8 @@ type run struct {
 	// indexers has an element for each shard whose index is being read, in all runs of the server.
 	indexers chan struct{}
 
-	scraped scraped
+	scraped    scraped
+	identified identified
 
 	mu sync.Mutex
 	// called is the name of the run on the pages.
@@ -41,7 +42,10 @@ type run struct {
 	indexes map[string]index
 	// indexing is closed when the goroutine that reads the index ends. It is nil if there is none.
 	indexing chan struct{}
-	closed   bool
+	// isOpen says that a page has asked for the run. Until then it has no index, and row has its figures for the list.
+	isOpen bool
+	row    countedRow
+	closed bool
 }
 
 // index is the index of a pair of shards, or what is wrong with the pair.
@@ -169,10 +173,21 @@ func (r *run) dirs() (dirs []string) {
 	return dirs
 }
 
-// look returns the run as it is now. It starts to read the index of new shards.
+// look returns the run as it is now. It starts to read the index of new shards, and the run keeps that from now on.
 func (r *run) look() *snapshot {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	before, wasOpen := r.now, r.isOpen
+	r.isOpen = true
+	r.row.stop()
+	if r.refresh() != before || !wasOpen {
+		r.startIndexing()
+	}
+	return r.now
+}
+
+// refresh returns the run as its small files now describe it. It reads no shard. The caller holds the lock.
+func (r *run) refresh() *snapshot {
 	if r.now != nil && time.Since(r.looked) < lookEvery {
 		return r.now
 	}
@@ -196,7 +211,6 @@ func (r *run) look() *snapshot {
 	}
 	r.takePairs(s)
 	r.publish(s)
-	r.startIndexing()
 	return r.now
 }
 
@@ -389,10 +403,13 @@ func (r *run) indexNext() bool {
 func (r *run) close() {
 	r.mu.Lock()
 	r.closed = true
-	done := r.indexing
+	r.row.stop()
+	readers := []chan struct{}{r.indexing, r.row.counting}
 	r.mu.Unlock()
-	if done != nil {
-		<-done
+	for _, done := range readers {
+		if done != nil {
+			<-done
+		}
 	}
 }
 

@@ -12,8 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"focus/rollout"
 )
 
 // Config says what is shown and who may see it.
@@ -38,6 +36,9 @@ type Server struct {
 	catalog
 	// indexers is that of each [run].
 	indexers chan struct{}
+	// counters has an element for each run whose row of the list is being counted.
+	counters  chan struct{}
+	addresses addresses
 	// evaluations has the runs that the evaluations of a training lead to.
 	evaluations evaluationRuns
 	searches    searches
@@ -62,8 +63,9 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.indexers = make(chan struct{}, maxIndexers)
+	s.counters = make(chan struct{}, maxCounters)
 	s.roots, s.makeRun = cfg.Runs, s.newRun
-	s.shown()
+	s.named()
 	s.Handler = s.guard(http.HandlerFunc(s.route))
 	return s, nil
 }
@@ -136,49 +138,6 @@ func (s *Server) runPages(w http.ResponseWriter, a *asked) {
 		return
 	}
 	page(w, a, id)
-}
-
-// named returns the runs, and the name of each in addresses: the beginning of its id.
-func (s *Server) named() ([]*run, []string) {
-	runs := s.shown()
-	var ids []rollout.RunID
-	for _, r := range runs {
-		ids = append(ids, r.look().RunID)
-	}
-	return runs, namesOf(ids)
-}
-
-func namesOf(ids []rollout.RunID) []string {
-	var out []string
-	for i, id := range ids {
-		name := string(id[:min(8, len(id))])
-		if name == "" || slices.Contains(out, name) {
-			name = strings.TrimPrefix(fmt.Sprintf("%s-%d", name, i+1), "-")
-		}
-		out = append(out, name)
-	}
-	return out
-}
-
-// find returns the run with this name, or the one whose id begins with part, and its name.
-func (s *Server) find(part string) (*run, string, error) {
-	runs, names := s.named()
-	found := slices.Index(names, part)
-	for i, r := range runs {
-		if found >= 0 && names[found] == part {
-			break
-		}
-		if strings.HasPrefix(string(r.look().RunID), part) {
-			if found >= 0 {
-				return nil, "", fmt.Errorf("more than one run begins with %q", part)
-			}
-			found = i
-		}
-	}
-	if found < 0 {
-		return nil, "", fmt.Errorf("no run begins with %q; this server shows %s", part, strings.Join(names, ", "))
-	}
-	return runs[found], names[found], nil
 }
 
 // page is what every page needs.

@@ -80,7 +80,7 @@ func TestAPageFollowsATrainingThroughItsRestart(t *testing.T) {
 
 	t.Log("a fresh training and another run join the list")
 	require.NoError(t, viewtest.TrainingRun{Name: "train-3", First: 1, Last: 2}.Write(out))
-	until(t, ctx, `(fetch("../events?once").then((a) => a.json()).then((all) => window.hasBoth = "aaaaaaaa-2" in all), window.hasBoth)`)
+	until(t, ctx, `(fetch("../events?once").then((a) => a.json()).then((all) => window.hasBoth = Object.keys(all).some((name) => name.startsWith("aaaaaaaa-"))), window.hasBoth)`)
 	do(t, ctx, chromedp.Navigate(base))
 	require.NoError(t, viewtest.Run{ID: "bbbbbbbbbb", Tasks: 1, Size: 2}.Write(filepath.Join(out, "baseline")))
 	untilTexts(t, ctx, "tbody a.open", "train-1 to train-2|train-3|baseline")
