@@ -172,8 +172,6 @@ func (m Mistake) String() string {
 type MistakeTurns struct {
 	// Turns counts the turns. It counts a shared turn once.
 	Turns int
-	// First is the index of the first rollout with the mistake.
-	First int32
 	// Holders has a pair for each turn and each rollout that has it: the number of the turn, from 0, and the index of
 	// the rollout. It is in the order of the rollouts.
 	Holders [][2]int32

@@ -11,10 +11,7 @@ type mistakeTurn struct {
 // countMistake notes that the current rollout has a turn with a mistake. Rollouts can share that turn.
 func (b *indexer) countMistake(m Mistake, turn place) {
 	current := int32(len(b.Rollouts) - 1)
-	at, known := b.Mistakes[m]
-	if !known {
-		at.First = current
-	}
+	at := b.Mistakes[m]
 	seen, isShared := b.mistaken[turn]
 	if isShared && seen.mistake != m {
 		return // a turn counts once, with the mistake that its first rollout has

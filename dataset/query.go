@@ -20,17 +20,20 @@ type Query struct {
 	// knows neither, so [Query.Match] does not look at them. Only [ParseTrainingQuery] sets them.
 	Phrases []string
 	Lost    bool
-	terms   []func(*Part, *Entry) bool
+	// RolledBack says that the query has the term is:rolled-back.
+	RolledBack bool
+	terms      []func(*Part, *Entry) bool
 	// turns select the turns that the terms are about.
 	turns []func(TurnInfo) bool
 	// probe selects only value probes. byID selects them too, because an id names one rollout.
 	probe, byID bool
+	// rounds says that a number without an operator also matches the numbers that a page shows like it.
+	rounds bool
 }
 
 // ParseQuery reads terms with spaces between them; a rollout must match all of them:
 //
 //	reward:0  reward:>0.5  reward:none   also tokens, turns, calls, folds, length and seconds
-//	reward:0.333  reward:=0.333          rounds to this, with at least three decimals; exactly this, as 0 and 1 always are
 //	id:2885899f                          the beginning of the id of the rollout
 //	mean:0                               the mean reward of the task
 //	task:calc*  stop:answered            * stands for any text
@@ -47,7 +50,7 @@ type Query struct {
 //
 // A value with spaces needs quotes, as in task:"two words". Inside quotes, write a quote twice.
 func ParseQuery(text string) (Query, error) {
-	q, err := ParseTrainingQuery(text, nil)
+	q, err := Query{}.parse(text, nil)
 	switch {
 	case len(q.Phrases) > 0:
 		return Query{}, fmt.Errorf("%s: only focus view finds text; want a term such as reward:0", Quoted(q.Phrases[0]))
@@ -69,15 +72,21 @@ type Use struct {
 }
 
 // ParseTrainingQuery reads a query of focus view. That is [ParseQuery] with the terms that need to know the use of each
-// tree, or to read the rows:
+// tree, or to read the rows, and with numbers as the pages show them:
 //
+//	reward:0.333                rounds to this; 0 and 1 are exact
+//	reward:=0.333               exactly this
 //	step:7  step:>100           by [Use].Step, without steps that were rolled back
 //	is:dropped  is:rolled-back
 //	is:lost                     see [Query].Lost
 //	"one text" "another"        two of [Query].Phrases
 //	"answer": 9                 one phrase with its quotes, because a part of it is outside them
 func ParseTrainingQuery(text string, uses map[rollout.TreeID]Use) (Query, error) {
-	var q Query
+	return Query{rounds: true}.parse(text, uses)
+}
+
+// parse returns q with the terms and phrases of a text.
+func (q Query) parse(text string, uses map[rollout.TreeID]Use) (Query, error) {
 	var between []string
 	for _, word := range words(text) {
 		if !isTerm(word) {
@@ -101,7 +110,7 @@ func (q *Query) add(word string, uses map[rollout.TreeID]Use) error {
 		return fmt.Errorf("%s needs a value right after the colon, without a space; put text that has a colon in quotes", word)
 	}
 	value := valueOfTerm(typed)
-	match, err := term(key, value, uses)
+	match, err := q.term(key, value, uses)
 	if err != nil {
 		return err
 	}
@@ -119,6 +128,8 @@ func (q *Query) add(word string, uses map[rollout.TreeID]Use) error {
 		q.turns = append(q.turns, func(t TurnInfo) bool { return t.Fold != nil && t.Fold.Accepted })
 	case key == "is" && value == "lost":
 		q.Lost = true
+	case key == "is" && value == "rolled-back":
+		q.RolledBack = true
 	case key == "is" && value == "probe":
 		q.probe = true
 	}
@@ -169,14 +180,14 @@ var numbers = map[string]func(*Part, *Entry) (float64, bool){
 	"seconds": func(_ *Part, e *Entry) (float64, bool) { return float64(e.Micros) / 1e6, true },
 }
 
-func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) bool, error) {
+func (q *Query) term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) bool, error) {
 	use := func(p *Part, e *Entry) Use { return uses[p.Trees[e.Tree].ID] }
 	if number := numbers[key]; number != nil {
-		return numeric(key, value, number)
+		return q.numeric(key, value, number)
 	}
 	switch key {
 	case "step":
-		return numeric(key, value, func(p *Part, e *Entry) (float64, bool) {
+		return q.numeric(key, value, func(p *Part, e *Entry) (float64, bool) {
 			u, known := uses[p.Trees[e.Tree].ID]
 			return float64(u.Step), known && !u.RolledBack
 		})
@@ -244,7 +255,7 @@ func glob(pattern string) func(string) bool {
 	return re.MatchString
 }
 
-func numeric(key, value string, number func(*Part, *Entry) (float64, bool)) (func(*Part, *Entry) bool, error) {
+func (q *Query) numeric(key, value string, number func(*Part, *Entry) (float64, bool)) (func(*Part, *Entry) bool, error) {
 	if value == "none" && key == "reward" {
 		return func(_ *Part, e *Entry) bool { return !e.Scored }, nil
 	}
@@ -253,7 +264,10 @@ func numeric(key, value string, number func(*Part, *Entry) (float64, bool)) (fun
 	if err != nil || math.IsNaN(want) {
 		return nil, fmt.Errorf("%s:%s: want a number, such as %s:0 or %s:>0.5", key, value, key, key)
 	}
-	rounding := roundingOf(digits, want)
+	var rounding float64
+	if q.rounds {
+		rounding = roundingOf(digits, want)
+	}
 	compare := map[string]func(x float64) bool{
 		"":  func(x float64) bool { return x == want || math.Abs(x-want) <= rounding },
 		"=": func(x float64) bool { return x == want },

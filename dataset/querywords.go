@@ -84,8 +84,12 @@ func Quoted(value string) string {
 // leastDecimals is how many decimals of a reward the pages and tables show at least, before they drop zeros at the end.
 const leastDecimals = 3
 
+// leastWithExponent is the size from which the pages show a reward with an exponent and three significant digits.
+const leastWithExponent = 1e18
+
 // roundingOf returns how far a number may be from a typed one, and still be shown like it. So 0.333 stands for a
-// third, and 0.5 stands for 0.500. Only 0 and 1 are exact, because they mean no success and full success.
+// third, 0.5 stands for 0.500, and 0.001 for 0.00100, because the pages show at least three significant digits.
+// Only 0 and 1 are exact, because they mean no success and full success.
 func roundingOf(typed string, number float64) float64 {
 	if number == 0 || number == 1 || math.IsInf(number, 0) {
 		return 0
@@ -93,7 +97,12 @@ func roundingOf(typed string, number float64) float64 {
 	if strings.ContainsAny(typed, "eE") {
 		typed = strconv.FormatFloat(number, 'f', -1, 64)
 	}
-	_, decimals, _ := strings.Cut(typed, ".")
-	// The last factor keeps a tie, such as 0.0625 for 0.062, although the subtraction of floats is not exact.
-	return 0.5 * math.Pow10(-max(len(decimals), leastDecimals)) * (1 + 1e-9)
+	size := math.Abs(number)
+	decimals := 2 - int(math.Floor(math.Log10(size)+1e-12)) // the logarithm of a power of ten can be a little too low
+	if size < leastWithExponent {
+		_, fraction, _ := strings.Cut(typed, ".")
+		decimals = max(decimals, len(fraction), leastDecimals)
+	}
+	// The margins keep a tie, such as 0.3125 for 0.312, although floats are not exact.
+	return 0.5*math.Pow10(-decimals)*(1+1e-9) + (size-math.Nextafter(size, 0))/2
 }

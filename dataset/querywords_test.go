@@ -1,10 +1,13 @@
 package dataset
 
 import (
+	"math"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/text/figures"
 	"focus/rollout"
 )
 
@@ -58,20 +61,48 @@ func TestANumberMatchesToItsDigits(t *testing.T) {
 		"0.3333":   {[]float64{1.0 / 3}, []float64{0.333}},
 		"0.5":      {[]float64{0.5, 0.5004}, []float64{0.501, 0.46}},
 		"=0.5":     {[]float64{0.5}, []float64{0.5004}},
-		"0.062":    {[]float64{0.0625}, []float64{0.063}},
+		"0.312":    {[]float64{0.3125}, []float64{0.313}},
+		"0.062":    {[]float64{0.06204}, []float64{0.0625}},
+		"0.001":    {[]float64{0.001004, 0.0009996}, []float64{0.0006, 0.0014}},
 		"2":        {[]float64{2.0004}, []float64{2.001}},
 		"1234":     {[]float64{1234}, []float64{1234.4, 1230}},
 		"-2500.5":  {[]float64{-2500.5}, []float64{2500, -2501}},
 		"1.23e-05": {[]float64{1.234e-5}, []float64{1.24e-5, 0}},
 		">0.333":   {[]float64{1.0 / 3}, []float64{0.333}},
 	} {
-		q, err := ParseQuery("reward:" + typed)
+		q, err := ParseTrainingQuery("reward:"+typed, nil)
 		require.NoError(t, err, typed)
 		for _, x := range c.finds {
 			require.True(t, q.Match(&Part{}, &Entry{Scored: true, Reward: x}), "reward:%s and %v", typed, x)
 		}
 		for _, x := range c.not {
 			require.False(t, q.Match(&Part{}, &Entry{Scored: true, Reward: x}), "reward:%s and %v", typed, x)
+		}
+	}
+}
+
+func TestOnlyTheViewerRounds(t *testing.T) {
+	q, err := ParseQuery("reward:0.5")
+	require.NoError(t, err)
+	require.True(t, q.Match(&Part{}, &Entry{Scored: true, Reward: 0.5}))
+	require.False(t, q.Match(&Part{}, &Entry{Scored: true, Reward: 0.5004}))
+}
+
+func TestAShownRewardFindsItsRollout(t *testing.T) {
+	rewards := []float64{0, 1, 0.9996, 1.0004, math.Nextafter(1, 0), math.Nextafter(1, 2), 0.3125, 1234.0625}
+	random := rand.New(rand.NewPCG(1, 2))
+	for exponent := -20; exponent <= 20; exponent++ {
+		for range 50 {
+			power := math.Pow10(exponent)
+			rewards = append(rewards, power*random.Float64(), power*(1+random.NormFloat64()/500))
+		}
+	}
+	for _, size := range rewards {
+		for _, x := range []float64{size, -size} {
+			shown := figures.Reward(x)
+			q, err := ParseTrainingQuery("reward:"+shown, nil)
+			require.NoError(t, err)
+			require.True(t, q.Match(&Part{}, &Entry{Scored: true, Reward: x}), "%v is shown as %s", x, shown)
 		}
 	}
 }

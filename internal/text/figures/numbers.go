@@ -13,8 +13,15 @@ const (
 )
 
 // Reward writes a reward, or a mean of rewards: 1234, -2500.5, 0.333, 0.0000125. It has three decimals, or three
-// significant digits if these need more. It ends in no 0 after the point.
-func Reward(x float64) string { return plain(x, 3) }
+// significant digits if these need more. It ends in no 0 after the point. Only 1 is written as 1, because that
+// means full success: 0.9996 gets the decimals that tell it from 1.
+func Reward(x float64) string {
+	for decimals := 3; ; decimals++ {
+		if text := plain(x, decimals); text != "1" || x == 1 {
+			return text
+		}
+	}
+}
 
 // Short writes a number such as an advantage with three significant digits, and with all digits before the point.
 func Short(x float64) string { return plain(x, 0) }

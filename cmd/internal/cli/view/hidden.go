@@ -2,7 +2,6 @@ package view
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"focus/dataset"
@@ -74,7 +73,7 @@ func mistakesOfRollouts(all map[dataset.Mistake]dataset.MistakeTurns, newAt map[
 			}
 		}
 		if len(turns) > 0 {
-			now.Turns, now.First = len(turns), now.Holders[0][1]
+			now.Turns = len(turns)
 			out[m] = now
 		}
 	}
@@ -83,7 +82,7 @@ func mistakesOfRollouts(all map[dataset.Mistake]dataset.MistakeTurns, newAt map[
 
 // forQuery returns the snapshot whose rollouts a query is about. Only is:rolled-back is about the undone ones.
 func (s *snapshot) forQuery(query string) *snapshot {
-	if !slices.Contains(strings.Fields(query), "is:rolled-back") {
+	if q, err := dataset.ParseTrainingQuery(query, nil); err != nil || !q.RolledBack {
 		return s
 	}
 	out := *s
