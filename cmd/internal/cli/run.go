@@ -137,7 +137,10 @@ func (o runOptions) run(c *cobra.Command, r *job.Registry, file string) error {
 	}
 	sum, err := RunWithMetrics(ctx, plan, o.Options, c.ErrOrStderr())
 	if show.end(); endView != nil {
-		defer endView()
+		defer func() {
+			release() // Ctrl-C ends the wait for the open pages
+			endView()
+		}()
 	}
 	if err == nil && !opened {
 		fmt.Fprintf(c.ErrOrStderr(), "%s is complete: there is nothing to resume\n", dir)

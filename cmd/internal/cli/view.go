@@ -92,6 +92,7 @@ If it is elsewhere, name it with --tokenizer. Without it, the messages are shown
 			}
 			c.PrintErrf("open %s (press Ctrl-C to stop)\n", v.link(parent))
 			pollUntil(ctx, func() bool { return parent != 0 && os.Getppid() != parent })
+			stop() // a second Ctrl-C ends the wait for the open pages
 			return v.close()
 		},
 	}

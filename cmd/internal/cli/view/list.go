@@ -80,7 +80,6 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 	}
 	p := listPage{page: page{Root: "./", Title: "Runs"}, Runs: s.listed()}
 	for i, l := range p.Runs {
-		p.Refresh = p.Refresh || l.Loading()
 		if l.R == r.URL.Query().Get("compare") {
 			p.Chosen = &p.Runs[i]
 		}

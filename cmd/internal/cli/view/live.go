@@ -88,10 +88,10 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 }
 
 // A server that ends waits at most lastIndexWait for the index of the newest shards, and at most browserWait for a
-// browser.
+// browser. Both are long enough for a loaded machine, and a wait ends as soon as its reason has gone.
 const (
-	lastIndexWait = 2 * time.Second
-	browserWait   = 5 * time.Second
+	lastIndexWait = 30 * time.Second
+	browserWait   = 30 * time.Second
 )
 
 // sendLast sends the final state of the runs. It returns when the browser has closed the stream, which it does after
@@ -135,7 +135,8 @@ func sendEvent(w http.ResponseWriter, name string, runs map[string]change) error
 }
 
 // Stop gives the open pages the final state of their runs, and ends the streams of events. It returns at once if no
-// page is open, and otherwise within a few seconds. Call it once, before the HTTP server shuts down.
+// page is open, and otherwise when the pages have that state or the limits have passed. Call it once, before the
+// HTTP server shuts down.
 func (s *Server) Stop() {
 	close(s.closing)
 	s.streams.Lock() // it waits for all streams

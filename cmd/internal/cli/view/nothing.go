@@ -20,15 +20,24 @@ func (s *snapshot) whyNothing(q dataset.Query) string {
 	if n := s.countOf(terms...); n > 0 {
 		return whyNoneOf(n, terms, q)
 	}
+	kind := "rollout"
+	if q.RolledBack {
+		if s.countOf("is:rolled-back")+s.countOf("is:rolled-back", "is:probe") == 0 {
+			return "No rollout was rolled back."
+		}
+		kind = "rolled-back rollout"
+	}
 	// Each term is tried among the probes if the query is about them.
 	among := slices.DeleteFunc(slices.Clone(terms), func(term string) bool { return term != "is:probe" })
 	for _, term := range slices.Concat(among, terms) {
 		switch {
 		case s.countOf(slices.Concat(among, []string{term})...) > 0:
+		case strings.HasPrefix(term, "id:") && !q.RolledBack && s.forQuery("is:rolled-back").countOf("is:rolled-back", term) > 0:
+			return fmt.Sprintf("The rollout with %s was rolled back. Add is:rolled-back to find it.", term)
 		case strings.HasPrefix(term, "stop:"):
-			return fmt.Sprintf("No rollout ended with %s; %s.", term, s.stopsInWords())
+			return fmt.Sprintf("No %s ended with %s; %s.", kind, term, s.stopsInWords())
 		default:
-			return fmt.Sprintf("No rollout has %s.", term)
+			return fmt.Sprintf("No %s has %s.", kind, term)
 		}
 	}
 	return fmt.Sprintf("Each of %s finds rollouts, but no rollout has them all.", strings.Join(terms, " and "))

@@ -291,3 +291,22 @@ func BenchmarkHeapOfARestartedTraining(b *testing.B) {
 	b.ReportMetric(ofRestarted/1e6, "MB/training")
 	b.ReportMetric(ofRestarted/ofOne, "training/run")
 }
+
+func TestAQueryAboutRolledBackRollouts(t *testing.T) {
+	s := serve(t, Config{Runs: []string{trainedIn(t, killedAtSeven)}})
+	now := whole(t, s, 0)
+	q, err := now.queryOf("is:rolled-back")
+	require.NoError(t, err)
+	undone := now.forQuery("is:rolled-back").selected(q, "")
+	id := undone[len(undone)-1].id()
+	for query, want := range map[string]string{
+		id:                        "was rolled back. Add is:rolled-back to find it.",
+		id + "+is:rolled-back":    `class="open"`,
+		"is:rolled-back+reward:1": "No rolled-back rollout has reward:1.",
+		`is:"rolled-back"`:        `class="open"`,
+		`"a+is:rolled-back+b"`:    "Of 12 rollouts, none has",
+	} {
+		_, page := get(t, s, "/aaaa/?show=rollouts&q="+query)
+		require.Contains(t, page, want, query)
+	}
+}

@@ -152,7 +152,7 @@ type page struct {
 	TrainingName string
 	// Several says that the server shows more than one run.
 	Several bool
-	// Refresh makes the browser ask for the page again. It is for pages that get no events.
+	// Refresh makes the browser ask for the page again. Only a comparison sets it, while it waits for an index.
 	Refresh bool
 }
 

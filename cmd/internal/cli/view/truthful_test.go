@@ -26,7 +26,7 @@ func TestAPartOfAFinishedRunIsNotShownAsTheWhole(t *testing.T) {
 		loading, ready []string
 	}{
 		{"run", "/aaaa/", []string{">loading<", "data-loading", "2 of 3 shards", "tasks so far"}, []string{">finished<", "by mean reward", "made a mistake"}},
-		{"list", "/", []string{">loading<", `http-equiv="refresh"`}, nil},
+		{"list", "/", []string{">loading<"}, nil},
 		{"comparison", "/compare/bbbb/aaaa", []string{"Reading the index", `http-equiv="refresh"`}, []string{"that both have"}},
 		{"events", "/events?once", []string{`"ready":false`}, nil},
 	}

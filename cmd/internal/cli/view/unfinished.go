@@ -30,14 +30,12 @@ func (p *runPage) LiveMeanReward() string {
 // UnwrittenGroups counts the groups that the trainer got in the steps that the query names, and that no shard has.
 // A step is on the curves at once, but its rollouts can be read only when their shard is closed.
 func (p *runPage) UnwrittenGroups() int {
-	terms := slices.DeleteFunc(strings.Fields(p.Find), func(term string) bool { return !strings.HasPrefix(term, "step:") })
+	q, _ := dataset.ParseTrainingQuery(p.Find, nil) // a wrong query has no terms, and the page shows its error
+	terms := slices.DeleteFunc(q.Terms, func(term string) bool { return !strings.HasPrefix(term, "step:") })
 	if len(terms) == 0 || !p.Run.Ready() || len(p.Run.Damaged) > 0 {
 		return 0
 	}
-	steps, err := dataset.ParseTrainingQuery(strings.Join(terms, " "), p.Run.Training.Uses)
-	if err != nil {
-		return 0 // the page shows the error
-	}
+	steps, _ := dataset.ParseTrainingQuery(strings.Join(terms, " "), p.Run.Training.Uses) // they are parts of a valid query
 	missing := map[rollout.TreeID]bool{}
 	// A term about steps looks only at the id of a rollout's tree.
 	part, entry := &dataset.Part{Trees: make([]dataset.TreeEntry, 1)}, &dataset.Entry{}

@@ -72,7 +72,7 @@ const renewNumbers = async () => {
 	const inTable = $("#fresh").dataset, fresh = $("#fresh", page), more = fresh.dataset.rollouts - inTable.rollouts;
 	Object.assign(fresh.dataset, inTable);
 	inPlace(() => {
-		for (const part of [".title h1", ".title .state", "#fresh", "#below"]) patch($(part), $(part, page));
+		for (const part of [".title h1", ".title .state", "#fresh", "#unwritten", "#below"]) patch($(part), $(part, page));
 	});
 	if (more <= 0 || "loading" in inTable) return;
 	if (!$("#news")) document.body.append(Object.assign(document.createElement("button"), { id: "news", type: "button", onclick: () => location.reload() }));
@@ -113,7 +113,11 @@ const sayTrouble = (name) => {
 	if (!name) return;
 	shownStamp = undefined;
 	$("#news")?.remove(); // it would lead to the browser's page of errors
-	for (const state of document.querySelectorAll(".state.on")) Object.assign(state, { className: "state warn", textContent: "unknown" });
+	for (const state of document.querySelectorAll(".state.on")) {
+		// Only a run whose job has ended is "loading", so after the last news its state is known.
+		if (name === "ended" && state.textContent === "loading") continue;
+		Object.assign(state, { className: "state warn", textContent: "unknown" });
+	}
 };
 
 // The server sends news every half second. A page counts it as gone after the silence, and asks again after the pause (in ms).
@@ -153,6 +157,17 @@ const askOnce = async () => {
 	}
 };
 const rest = () => new Promise((done) => setTimeout(done, pause));
+
+// catchUp asks for the present state until it has an answer, or until other news has come.
+const catchUp = async () => {
+	for (let mine; newest === mine; await rest()) {
+		const news = await askOnce();
+		if (newest !== mine) return;
+		mine = news;
+		receive(news);
+		if (!news.trouble) return;
+	}
+};
 
 // One tab holds the stream and passes its news on, because a browser opens only six connections to a server.
 // Each tab also holds a share of the lock `tabs` until it has the last news. The server ends when the stream is closed.
@@ -201,7 +216,7 @@ const listen = () => {
 	});
 	hold();
 	// The tab with the stream passes on only changes, so a new tab asks for the present state.
-	askOnce().then((news) => newest ?? receive(news));
+	catchUp();
 	navigator.locks.request(channel + "-events", async () => {
 		for (;;) {
 			await stream();

@@ -80,6 +80,9 @@ func TestTheNewestStepIsNotWrittenYet(t *testing.T) {
 	says(t, ctx, ".unwritten", "The rollouts of 1 group of these steps are not written yet.")
 	says(t, ctx, "td.none", "not written yet")
 
+	withRows := openTab(t, ctx, base+"aaaa/?show=rollouts&q=step:>=2")
+	says(t, withRows, ".unwritten", "not written yet")
+
 	t.Log("the rows come by themselves, and what the reader is typing stays")
 	do(t, ctx, chromedp.Focus("#q"), chromedp.KeyEvent("x"))
 	typed := eval[string](t, ctx, `document.querySelector("#q").value`)
@@ -88,6 +91,9 @@ func TestTheNewestStepIsNotWrittenYet(t *testing.T) {
 	require.NoError(t, os.Rename(path+".new", path))
 	until(t, ctx, `document.querySelectorAll(".rollouts a.open").length == 2 && !document.querySelector(".unwritten")`)
 	require.Equal(t, typed, eval[string](t, ctx, `document.activeElement.value`))
+
+	t.Log("the note also goes from a page whose table stays as it is")
+	until(t, withRows, `!document.querySelector(".unwritten")`)
 }
 
 func TestLinksKeepWhatTheReaderChose(t *testing.T) {
