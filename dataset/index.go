@@ -151,7 +151,7 @@ type TreeEntry struct {
 	Turns int32
 	// Content has hashes of the task's prompt, ground truth and columns, by which focus tells apart tasks with the same
 	// id. It is zero for a tree without rows.
-	Content [4]uint32
+	Content [5]uint32
 	// Batch has its first node.
 	Batch int32
 	// GivenTurns is [Sample].GivenTurns. It is 0 for a tree without rows.
@@ -218,7 +218,7 @@ func (r *Run) Index(p Pair) (*Part, error) {
 	b.finish(readNotes[unplayed](r, unplayedDir, p.Number))
 	b.addSeconds(readNotes[map[int32]rollout.Seconds](r, secondsDir, p.Number))
 	b.markSuccesses()
-	b.markPrograms()
+	b.applyJobToContents()
 	b.keep()
 	return b.Part, nil
 }

@@ -18,7 +18,7 @@ import (
 
 const (
 	// indexFormat is part of the names in the cache. It changes with the fields of [Part].
-	indexFormat = "16"
+	indexFormat = "17"
 	// minCached is the size in bytes from which an index is kept: to read a smaller shard
 	// takes no time.
 	minCached = 4 << 20

@@ -98,8 +98,9 @@ func taskName(source string, id rollout.TaskID) string {
 	return oneLine(source + "/" + string(id))
 }
 
-// Pooled adds up the groups of each task that was played several times, for example in several epochs. Groups with the same id and
-// another Content stay apart. Tree, Draw, Part and Members come from the task's first group.
+// Pooled adds up the groups of each task that was played several times, for example in several epochs. Groups with the
+// same id and another row, ground truth or seed stay apart.
+// Tree, Draw, Part and Members come from the task's first group.
 func Pooled(groups []TaskLine) []TaskLine {
 	var tasks taskcontent.Numbering[sourceAndID]
 	at := map[int]int{}

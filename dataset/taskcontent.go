@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidwall/gjson"
@@ -96,12 +97,15 @@ func withoutTurns(messages []gjson.Result, turns int) []gjson.Result {
 	return messages
 }
 
-// markPrograms changes the content of the tasks that an agent program has played. A run without outlines keeps their
-// prompts, because it has no rows of tasks that could take their place.
-func (b *indexer) markPrograms() {
+// applyJobToContents takes the job's system message out of each content, and the prompt out of the content of each task
+// that an agent program has played. A run without outlines keeps those prompts, because it has no rows of tasks that
+// could take their place.
+func (b *indexer) applyJobToContents() {
 	job := gjson.ParseBytes(b.at.Samples.Metadata.Config)
 	players := map[string]string{"": job.Get("player.kind").Str}
+	systems := map[string]string{"": job.Get("tasks.system").Str}
 	for _, source := range job.Get("mix").ForEach {
+		systems[source.Get("name").Str] = cmp.Or(source.Get("tasks.system").Str, systems[""])
 		players[source.Get("name").Str] = players[""]
 		if own := source.Get("player.kind"); own.Exists() {
 			players[source.Get("name").Str] = own.Str
@@ -109,6 +113,7 @@ func (b *indexer) markPrograms() {
 	}
 	for i := range b.Trees {
 		t := &b.Trees[i]
+		t.Content = taskcontent.Content(t.Content).WithoutSystem(systems[t.Source])
 		if player := players[t.Source]; b.content.hasOutlines && player != "" && player != "agent" {
 			t.Content = taskcontent.Content(t.Content).OfProgram()
 		}

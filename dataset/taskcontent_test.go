@@ -8,8 +8,10 @@ import (
 )
 
 func TestTasksWithOneIDAndAnotherContentAreNotPooled(t *testing.T) {
-	first, second := [4]uint32{1, 1}, [4]uint32{1, 2}
-	part := &Part{Trees: []TreeEntry{{Task: "a", Content: first}, {Task: "a", Content: second}, {Task: "a", Content: first}}}
+	// The second hash is that of the prompt, and the third that of the row.
+	first, second := [5]uint32{1, 1, 1}, [5]uint32{1, 1, 2}
+	firstOnAnotherDay := [5]uint32{1, 2, 1}
+	part := &Part{Trees: []TreeEntry{{Task: "a", Content: first}, {Task: "a", Content: second}, {Task: "a", Content: firstOnAnotherDay}}}
 	for tree, reward := range []float64{1, 1234.5, 0} {
 		part.Rollouts = append(part.Rollouts, Entry{ID: "r", Tree: int32(tree), Scored: true, Reward: reward})
 	}

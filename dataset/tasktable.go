@@ -20,7 +20,7 @@ type TaskLine struct {
 	Source string `json:"source,omitempty"`
 	Draw   int    `json:"draw,omitempty"`
 	// Content is that of [TreeEntry].
-	Content [4]uint32 `json:"-"`
+	Content [5]uint32 `json:"-"`
 	// Rollouts counts all but value probes. Scored counts those with a reward, and Positive those
 	// with a reward above 0.
 	Rollouts int `json:"rollouts"`
@@ -164,7 +164,7 @@ func WriteTasks(w io.Writer, tasks []TaskLine, limit int) error {
 	}
 	means("mean of all", tasks)
 	if n := countReusedIDs(tasks); n > 0 {
-		fmt.Fprintf(&b, "Counted apart, for the same id and another prompt, ground truth or column: %s.\n", counted(n, "task"))
+		fmt.Fprintf(&b, "Counted apart, for the same id and another row, ground truth or seed: %s.\n", counted(n, "task"))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

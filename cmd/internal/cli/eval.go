@@ -50,8 +50,9 @@ tasks.system and tasks.columns stay. A mixture is also reported by source.
 
 With --model, the local engine runs that checkpoint in place of the job's model; several are compared.
 Without it, the policy of the job is evaluated, for example a vLLM server with new weights. To compare
-with an earlier result, save it with --json and name the file with --against. Only tasks with the same
-prompt, ground truth and columns are compared; their system prompts may differ.
+with an earlier result, save it with --json and name the file with --against. Only its tasks with the
+same prompt, ground truth and columns are compared. tasks.system may differ, but a system message
+that a row brings may not.
 
 It also prints how often the majority vote is right. With --keep-search and a value model in Python,
 it prints the same for the answer with the highest estimate, and for the node that a search returns.
@@ -143,6 +144,7 @@ func runEval(c *cobra.Command, r *job.Registry, file string, o evalOptions) erro
 		e.plan.Warnings.Forward(warnings)
 		var result *evaluate.Result
 		if result, ended = e.play(ctx, stop, show, o); result != nil {
+			result.PlayedNow = true
 			report.Results, report.Played = append(report.Results, *result), e.played
 		}
 		if ended != nil {

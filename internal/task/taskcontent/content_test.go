@@ -2,6 +2,7 @@ package taskcontent
 
 import (
 	"encoding/json"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -49,6 +50,36 @@ func TestWhichTasksAreEqual(t *testing.T) {
 	}
 }
 
+func TestOnlyTheSystemMessageOfTheJobMayDiffer(t *testing.T) {
+	with := func(messages string) Content {
+		return Of(Task{Truth: `"yes"`, Row: `{"answer":"yes"}`, Prompt: gjson.Parse(`[` + messages + `{"role":"user","content":"True?"}]`).Array()})
+	}
+	const a, b, developer = `{"role":"system","content":"a"},`, `{"role":"system","content":"b"},`, `{"role":"developer","content":"c"},`
+	require.False(t, with(a).Equal(with(b)))
+	require.False(t, with(a).Equal(with("")))
+	require.False(t, with(a).WithoutSystem("job").Equal(with(b).WithoutSystem("job")))
+	require.False(t, with(a).WithoutSystem("a").Equal(with(a+developer).WithoutSystem("a")))
+	require.True(t, with(a).WithoutSystem("a").Equal(with(b).WithoutSystem("b")))
+	require.True(t, with(a).WithoutSystem("a").Equal(with("")))
+}
+
+func TestPlaysOfOneRowOrSeedAreOneTask(t *testing.T) {
+	var tasks Numbering[string]
+	for i, c := range []struct {
+		name   string
+		task   Task
+		number int
+	}{
+		{"row", Task{Truth: `9`, Row: `{"q":1}`}, 0}, {"row", Task{Truth: `9`, Row: `{"q":1}`}, 0},
+		{"row", Task{Truth: `9`, Row: `{"q":2}`}, 1}, {"row", Task{Truth: `9`, Row: `{"q":2}`}, 1},
+		{"seed", Task{Seed: new(int64(1))}, 2}, {"seed", Task{Seed: new(int64(1))}, 2}, {"seed", Task{Seed: new(int64(2))}, 3},
+	} {
+		c.task.Prompt = asking("It is day " + strconv.Itoa(i))
+		number, _ := tasks.Of(c.name, Of(c.task))
+		require.Equal(t, c.number, number, i)
+	}
+}
+
 func TestTheRowDecidesForAProgram(t *testing.T) {
 	loop := Of(Task{Truth: `9`, Row: `{"prompt":"4+5"}`, Prompt: asking("4+5")})
 	require.True(t, loop.Equal(Of(Task{Truth: `9`, Row: `{"prompt":"4+5"}`, Prompt: asking("It is Monday. 4+5")}).OfProgram()))
@@ -62,11 +93,11 @@ func TestTheTextOfAContentDoesNotChange(t *testing.T) {
 	c := Of(Task{Truth: `9`, Prompt: asking("4+5")})
 	text, err := json.Marshal(c)
 	require.NoError(t, err)
-	require.JSONEq(t, `"b9299ef559debd2c0000000000000000"`, string(text))
+	require.JSONEq(t, `"b9299ef559debd2c000000000000000000000000"`, string(text))
 	var read Content
 	require.NoError(t, json.Unmarshal(text, &read))
 	require.Equal(t, c, read)
-	require.ErrorContains(t, json.Unmarshal([]byte(`"00"`), &read), "want 32 hex digits")
+	require.ErrorContains(t, json.Unmarshal([]byte(`"00"`), &read), "want 40 hex digits")
 }
 
 func TestNumbering(t *testing.T) {

@@ -40,7 +40,11 @@ func Of(t Task) (c Content) {
 		})
 	}
 	if len(t.Prompt) > 0 {
-		c[partPrompt] = hash(func(w writer) { w.prompt(t.Prompt) })
+		system, rest := t.splitPrompt()
+		c[partPrompt] = hash(func(w writer) { w.prompt(rest) })
+		if t.Row != "" {
+			c[partSystem] = hashOfSystem(system)
+		}
 	}
 	if len(row) > 0 {
 		c[partRow] = hash(func(w writer) { w.object(row) })
@@ -51,6 +55,24 @@ func Of(t Task) (c Content) {
 	}
 	return c
 }
+
+// splitPrompt returns the text of the system message that can be the job's, and the other messages that count.
+func (t Task) splitPrompt() (system string, rest []gjson.Result) {
+	isSystem := func(m gjson.Result) bool { return slices.Contains([]string{"system", "developer"}, m.Get("role").Str) }
+	others := slices.DeleteFunc(slices.Clone(t.Prompt), isSystem)
+	first := t.Prompt[0]
+	switch {
+	case len(others) == 0:
+		return "", t.Prompt
+	case t.Row == "":
+		return "", others
+	case first.Get("role").Str == "system" && !first.Get("pictures.0").Exists():
+		return first.Get("content").Str, t.Prompt[1:]
+	}
+	return "", t.Prompt
+}
+
+func hashOfSystem(text string) uint32 { return hash(func(w writer) { w.text(text) }) }
 
 // columns returns the members of a JSON object, without those that only name the task.
 func (t Task) columns(object string) map[string]gjson.Result {
@@ -117,10 +139,6 @@ func (w writer) object(all map[string]gjson.Result) {
 }
 
 func (w writer) prompt(messages []gjson.Result) {
-	isSystem := func(m gjson.Result) bool { return slices.Contains([]string{"system", "developer"}, m.Get("role").Str) }
-	if others := slices.DeleteFunc(slices.Clone(messages), isSystem); len(others) > 0 {
-		messages = others
-	}
 	for _, m := range messages {
 		w.text(m.Get("role").Str)
 		w.text(m.Get("content").Str)

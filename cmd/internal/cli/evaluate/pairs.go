@@ -26,8 +26,25 @@ type pairing struct {
 	unequal int
 }
 
+// pairResults finds the equal tasks of two results. One command gives all its models the same rows and seeds, so there
+// it does not matter what the environment has written into their prompts.
+func pairResults(before, now *Result) pairing {
+	if before.PlayedNow && now.PlayedNow {
+		return pair(withoutPrompts(before.Tasks), withoutPrompts(now.Tasks))
+	}
+	return pair(before.Tasks, now.Tasks)
+}
+
+func withoutPrompts(tasks []Task) []Task {
+	tasks = slices.Clone(tasks)
+	for i := range tasks {
+		tasks[i].Content = tasks[i].Content.WithoutPrompt()
+	}
+	return tasks
+}
+
 // pair finds the equal tasks of two results. Two tasks are equal if their content is, and they have the same Problem or
-// the same id. Problem alone is too strict, because it changes with the system prompt. It is also too loose, because it
+// the same id. Problem alone is too strict, because it changes with tasks.system. It is also too loose, because it
 // lacks a prompt that an environment writes, and can lack the ground truth. It decides alone only for a task without a
 // content, as in the result of a release before 0.9.0.
 func pair(before, now []Task) (p pairing) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
 
 	"focus/internal/fault/notice"
 	"focus/internal/task/taskcontent"
@@ -16,6 +17,25 @@ func withTruths(all []Task, truths ...int) []Task {
 		all[i].Content = taskcontent.Of(taskcontent.Task{Truth: fmt.Sprint(truth)})
 	}
 	return all
+}
+
+func TestOneCommandComparesItsModelsWhateverResetWrites(t *testing.T) {
+	playedOn := func(day string) Result {
+		all := tasks(0, 2, 4)
+		for i := range all {
+			prompt := gjson.Parse(`[{"role":"user","content":"It is ` + day + `."}]`).Array()
+			all[i].Content = taskcontent.Of(taskcontent.Task{Seed: new(int64(i)), Prompt: prompt})
+		}
+		r := New(day, all)
+		r.PlayedNow = true
+		return r
+	}
+	first, second := playedOn("Monday"), playedOn("Tuesday")
+	second.compare(&first)
+	require.Equal(t, 3, second.Difference.Problems)
+	first.PlayedNow = false
+	second.compare(&first)
+	require.Equal(t, 3, second.Unequal)
 }
 
 func TestOnlyTasksWithEqualContentAreCompared(t *testing.T) {

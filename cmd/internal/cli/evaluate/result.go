@@ -97,6 +97,8 @@ type Result struct {
 	// Unequal counts the tasks that Difference leaves out, because that result has another content under their id.
 	Unequal int    `json:"tasks_with_other_content,omitempty"`
 	Tasks   []Task `json:"tasks"`
+	// PlayedNow says that this command has played the tasks. It is false for a result that was read from a file.
+	PlayedNow bool `json:"-"`
 }
 
 // Share is a number between 0 and 1.

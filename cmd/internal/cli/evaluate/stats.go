@@ -115,7 +115,7 @@ func (t Task) passAt(k int) *float64 {
 // compare sets the difference to an earlier result, over the problems that both have. It is nil if
 // there are none.
 func (r *Result) compare(earlier *Result) {
-	equal := pair(earlier.Tasks, r.Tasks)
+	equal := pairResults(earlier, r)
 	r.Unequal = equal.unequal
 	before := map[string]problem{}
 	for _, p := range byProblem(equal.before) {

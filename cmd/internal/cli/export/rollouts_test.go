@@ -19,7 +19,10 @@ func epochs(t *testing.T, edit func(group int, tree *dataset.Tree), agents ...st
 	dir := t.TempDir()
 	require.NoError(t, viewtest.Run{
 		ID: "0123456789", Tasks: 15, Size: 5, ShardBytes: 1, Agents: agents,
-		Text:   func(group, _ int) [4]string { return [4]string{fmt.Sprint("Add ", group%3), "I add.", "3", "It is 3."} },
+		// Each play of a task has another opening, as if reset wrote the date.
+		Text: func(group, _ int) [4]string {
+			return [4]string{fmt.Sprint("Add on day ", group), "I add.", "3", "It is 3."}
+		},
 		Reward: func(group, member int) float64 { return float64((group*7+member*3)%11 - 5) },
 		Edit: func(group int, tree *dataset.Tree) {
 			tree.Task.ID = rollout.TaskID(fmt.Sprint("task-", group%3))

@@ -118,7 +118,7 @@ func otherSteps(a, b target) []heldOutPoint {
 func (p *comparePage) pair(a, b map[taskKey][]scoredTask) {
 	var diffs []float64
 	for _, key := range slices.SortedFunc(maps.Keys(a), compareTaskKeys) {
-		pairs, onlyA, onlyB := pairEqual(a[key], b[key])
+		pairs, onlyA, onlyB := pairEqual(a[key], b[key], ruleBetween(p.A.target, p.B.target))
 		unequal := min(len(onlyA), len(onlyB))
 		if unequal > 0 && p.FirstUnequal == nil {
 			p.FirstUnequal = &taskPair{A: onlyA[0], B: onlyB[0]}

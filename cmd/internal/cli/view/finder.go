@@ -150,7 +150,7 @@ func (f *finder) searchTree(tree searchedTree, wanted map[int]bool) {
 			c.successes = append(c.successes, tree.rows[i])
 		}
 	}
-	columns := sync.OnceValue(func() *taskColumns { return columnsOf(slices.Concat(tree.rows...), tree.rows[0]) })
+	columns := sync.OnceValue(func() *taskColumns { return columnsOf(f.Config, slices.Concat(tree.rows...), tree.rows[0]) })
 	for i, at := range tree.places {
 		if !wanted[at.at] {
 			continue

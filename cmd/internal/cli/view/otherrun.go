@@ -4,6 +4,7 @@ import (
 	"net/url"
 
 	"focus/dataset"
+	"focus/internal/task/taskcontent"
 )
 
 // otherRun is the right side of a rollout's page, if that rollout is from another run or evaluation.
@@ -15,6 +16,8 @@ type otherRun struct {
 	at, left place
 	// tree has the rows of all these rollouts, and rows those of the one that is shown.
 	tree, rows []*dataset.Sample
+	// equalTasks compares a task of the left side with one of this side.
+	equalTasks contentRule
 }
 
 // otherRunOf reads the rollout that an address names with `in` and `with`. It returns nil without `in`.
@@ -42,7 +45,10 @@ func (s *Server) otherRunOf(form url.Values) (*otherRun, error) {
 
 // IsOtherTask reports whether the rollout on the right is of a task with another content than the one on the left.
 func (o *otherRun) IsOtherTask() bool {
-	return !equalContent(o.left.tree().Content, o.at.tree().Content)
+	if renewedID.MatchString(string(o.at.tree().Task)) { // see needsPrompt
+		return !taskcontent.Content(o.left.tree().Content).Equal(o.at.tree().Content)
+	}
+	return !o.equalTasks(o.left.tree().Content, o.at.tree().Content)
 }
 
 // column returns the rollout with its turns, in the colours of the left side.

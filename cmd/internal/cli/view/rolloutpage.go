@@ -155,7 +155,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	byID := rowsByRollout(rows)
 	mine := byID[at.entry().ID]
 	p := s.headOf(a, at, mine)
-	p.Columns = columnsOf(rows, mine)
+	p.Columns = columnsOf(a.Config, rows, mine)
 	values := valuesOf(tree.Nodes)
 	p.Colours = coloursOf(rows)
 	if other == nil && values.measuresSteps(mine[0].Branch) {
@@ -194,6 +194,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	}
 	if other != nil {
 		other.left = at
+		other.equalTasks = ruleBetween(a.target, other.target)
 		p.Other = other
 		p.This.Name = a.Caption()
 		p.Beside = other.column(*c)

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
 
@@ -8,7 +9,6 @@ import (
 
 	"focus/dataset"
 	"focus/internal/fault/secret"
-	"focus/internal/text/lazyregexp"
 	"focus/rollout"
 )
 
@@ -40,7 +40,7 @@ type taskColumn struct {
 // columnsOf returns the columns that [dataset.Episode].Row has. tree has the rows of the group, and mine those of the
 // rollout. Only the first rollout of a group stores the task's row. That lacks pictures and large values, which are
 // in Meta.
-func columnsOf(tree, mine []*dataset.Sample) *taskColumns {
+func columnsOf(job json.RawMessage, tree, mine []*dataset.Sample) *taskColumns {
 	out := &taskColumns{OnlyMeta: true}
 	var row gjson.Result
 	for _, s := range tree {
@@ -64,13 +64,20 @@ func columnsOf(tree, mine []*dataset.Sample) *taskColumns {
 	names = names[:len(names)-out.More]
 	pictures := picturesOfRows(mine)
 	for _, name := range names {
-		out.add(name, values[name], columnBytes/len(names), pictures)
+		maskedAs := name
+		switch {
+		case isNoCredential(name, values[name], job, mine[0]):
+			maskedAs = "value" // a secret inside the value, as in password=abc, is still found
+		case name == "key":
+			maskedAs = "secret" // in a job, a key such as admin.hunter is taken for the name of a column
+		}
+		out.add(name, maskedAs, values[name], columnBytes/len(names), pictures)
 	}
 	return out
 }
 
-// add appends a column with about most bytes of its value.
-func (all *taskColumns) add(name string, value gjson.Result, most int, pictures []rollout.Picture) {
+// add appends a column with about most bytes of its value. It masks the value as that of a key named maskedAs.
+func (all *taskColumns) add(name, maskedAs string, value gjson.Result, most int, pictures []rollout.Picture) {
 	c := taskColumn{Name: name, Text: textOfValue(value)}
 	for _, p := range pictures {
 		if strings.Contains(value.Raw, p.SHA256) {
@@ -82,7 +89,7 @@ func (all *taskColumns) add(name string, value gjson.Result, most int, pictures 
 	isCut := len(c.Text) > most
 	c.Text = beginningOf(c.Text, most)
 	// The list keeps a column named agent or context from being taken for that key of a job, which is not masked.
-	wrapped, _ := json.Marshal([]any{map[string]any{nameForMasking(name, value): shown}}) // the value was read from JSON
+	wrapped, _ := json.Marshal([]any{map[string]any{maskedAs: shown}}) // the value was read from JSON
 	if masked, found := secret.Redact(wrapped); found.Keys != nil {
 		all.Masked = true
 		c.Text = textOfValue(gjson.GetBytes(masked, "0.@values.0"))
@@ -97,22 +104,39 @@ func (all *taskColumns) add(name string, value gjson.Result, most int, pictures 
 	all.List = append(all.List, c)
 }
 
-// factPath matches words and small numbers with . or = between them, such as Ada.tutor=Viktor.age=37. declared matches a
-// name with parameters, as in def add(a, b).
-var (
-	factPath = lazyregexp.New(`^\p{Lu}?\p{Ll}{1,14}([.=](\p{Lu}?\p{Ll}{1,14}|\d{1,4}))+$`)
-	declared = lazyregexp.New(`^[\w ]+\(.*\)`)
-)
-
-// nameForMasking returns the name by which a column is searched for secrets. In a job, `key` and `signature` mostly
-// name credentials. In a task they are often a part of the problem, so their name alone does not mask a value that no
-// credential looks like. A secret inside that value, as in password=abc, is still found.
-func nameForMasking(name string, value gjson.Result) string {
-	start := value.Str[:min(len(value.Str), columnBytes)]
-	if name == "key" && factPath.MatchString(start) || name == "signature" && declared.MatchString(start) {
-		return "value"
+// isNoCredential reports whether a column named key or signature is known to be a part of the problem. It is if the
+// built-in environment notes has made it, or if the page shows the same text in the messages of the task.
+func isNoCredential(name string, value gjson.Result, job json.RawMessage, first *dataset.Sample) bool {
+	if name != "key" && name != "signature" || value.Str == "" {
+		return false
 	}
-	return name
+	task := first.Info.Task
+	if name == "key" && task.Family == notesKind && kindOfEnv(job, task.Source) == notesKind {
+		return true
+	}
+	for _, m := range gjson.ParseBytes(first.Messages).ForEach {
+		if rollout.Role(m.Get("role").Str) == rollout.RoleAssistant {
+			break
+		}
+		if strings.Contains(m.Get("content").Str, value.Str) {
+			return true
+		}
+	}
+	return false
+}
+
+// notesKind is the built-in environment whose column key names a chain of facts.
+const notesKind = "notes"
+
+// kindOfEnv returns the kind of the environment that a job gives the tasks of a source.
+func kindOfEnv(job json.RawMessage, source string) string {
+	env := gjson.GetBytes(job, "env")
+	for _, s := range gjson.GetBytes(job, "mix").ForEach {
+		if own := s.Get("env"); own.Exists() && s.Get("name").Str == source {
+			env = own
+		}
+	}
+	return cmp.Or(env.Str, env.Get("kind").Str)
 }
 
 // startOfJSON returns what begins in about the first most bytes of a value. Objects and lists keep their form, because

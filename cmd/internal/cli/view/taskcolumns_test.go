@@ -63,9 +63,12 @@ func TestTheRolloutHasTheColumnsOfItsTask(t *testing.T) {
 		{"no episodes", "", `{"note":"","order":7}`, []string{`note=""`, "order=7"}, partial},
 		{"no columns", "", "", nil, none},
 		{"markup", `{"<i>":"<img src=x>\u202e"}`, "", []string{"<i>=<img src=x><U+202E>"}, ""},
-		{"a key and a signature that are no secrets", `{"key":"Ada.tutor=Viktor.age=37","signature":"def add(a, b):"}`, "", []string{"key=Ada.tutor=Viktor.age=37", "signature=def add(a, b):"}, ""},
+		{"secrets of words", `{"key":"correct.horse.battery.staple","signature":"HMAC(9f86d081884c7d65)"}`, "", []string{"key=***", "signature=***"}, masked},
+		{"a short secret", `{"key":"admin.hunter"}`, "", []string{"key=***"}, masked},
+		{"a secret with a number", `{"key":"pin=4711"}`, "", []string{"key=***"}, masked},
+		{"a signature in the prompt", `{"signature":"something to 0."}`, "", []string{"signature=something to 0."}, ""},
+		{"a key that only a reply has", `{"key":"I add 0 and 1."}`, "", []string{"key=***"}, masked},
 		{"a key and a signature that are secrets", `{"key":"a8F3kQ9zL2.xP0w=","signature":"9f86d081884c7d65"}`, "", []string{"key=***", "signature=***"}, masked},
-		{"a secret in a key of words", `{"key":"Ada.password=Hunter","api_key":"Ada.tutor"}`, "", []string{"key=Ada.password=***", "api_key=***"}, masked},
 		{"secrets", `{"api_key":"abc","context":{"url":"db://me:hunter2@host"}}`, "", []string{"api_key=***", `context={"url":"db://***@host"}`}, masked},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -76,6 +79,23 @@ func TestTheRolloutHasTheColumnsOfItsTask(t *testing.T) {
 				require.Equal(t, note == c.note, strings.Contains(page, note), note)
 			}
 		})
+	}
+}
+
+func TestOnlyTheKeyOfTheBuiltInNotesIsShown(t *testing.T) {
+	const key, mix = "Ada.tutor=Viktor.age=37", `{"env":"notes","mix":[{"name":"a"},{"name":"b","env":{"kind":"python"}}]}`
+	for _, c := range []struct{ job, source, key, want string }{
+		{`{"env":"notes"}`, "", key, key},
+		{`{"env":{"kind":"notes"}}`, "", key, key},
+		{`{"env":"notes"}`, "", "Ada.password=Hunter", "Ada.password=***"},
+		{`{"tasks":"notes.jsonl"}`, "", key, "***"},
+		{mix, "a", key, key},
+		{mix, "b", key, "***"},
+	} {
+		row := &dataset.Sample{}
+		row.Info.Task = dataset.TaskInfo{Family: "notes", Source: c.source, Meta: fmt.Appendf(nil, `{"key":%q,"api_key":"Ada.tutor"}`, c.key)}
+		got := columnsOf(json.RawMessage(c.job), nil, []*dataset.Sample{row}).List
+		require.Equal(t, []string{c.want, "***"}, []string{got[0].Text, got[1].Text}, c)
 	}
 }
 

@@ -21,12 +21,26 @@ func taskKeyOf(t dataset.TaskLine) taskKey {
 	return taskKey{t.Source, name}
 }
 
+// needsPrompt reports whether only the prompt tells a task from others of its key, even within one run. FocusTrainer does
+// not give focus all columns of a row, so the levels of a game can differ in nothing but what `reset` says.
+func needsPrompt(t dataset.TaskLine) bool { return renewedID.MatchString(string(t.Task)) }
+
 func compareTaskKeys(a, b taskKey) int {
 	return cmp.Or(cmp.Compare(a.source, b.source), cmp.Compare(a.task, b.task))
 }
 
-// equalContent reports whether two tasks have the same prompt, ground truth and columns.
-func equalContent(a, b taskcontent.Content) bool { return a.Equal(b) }
+// contentRule reports whether two tasks are equal.
+type contentRule func(a, b taskcontent.Content) bool
+
+// ruleBetween returns the rule for the tasks of two sides. Within one training, as for two of its evaluations, plays of
+// the same row are one task, whatever the environment has written into their prompts.
+func ruleBetween(a, b target) contentRule {
+	ofOneTraining := a.Evaluation != nil && b.Evaluation != nil && a.Evaluation.Training == b.Evaluation.Training
+	if ofOneTraining || a.R == b.R {
+		return func(a, b taskcontent.Content) bool { return a.WithoutPrompt().Equal(b.WithoutPrompt()) }
+	}
+	return taskcontent.Content.Equal
+}
 
 // scoredTask is a task with all its groups on one side of a comparison.
 type scoredTask struct {
@@ -41,13 +55,21 @@ func (t scoredTask) Typical() string { return string(t.typical.entry().ID) }
 // scoredTasks returns the tasks of a run or an evaluation that have a mean reward. The tasks of one key differ in their
 // content.
 func scoredTasks(of target) map[taskKey][]scoredTask {
-	var numbers taskcontent.Numbering[taskKey]
+	type name struct {
+		key   taskKey
+		level taskcontent.Content
+	}
+	var numbers taskcontent.Numbering[name]
 	var groups [][]group
 	for g := range groupsOf(of.Parts, dataset.Query{}) {
 		if g.Mean == nil {
 			continue
 		}
-		task, again := numbers.Of(taskKeyOf(g.TaskLine), g.Content)
+		called := name{key: taskKeyOf(g.TaskLine)}
+		if needsPrompt(g.TaskLine) {
+			called.level = g.Content
+		}
+		task, again := numbers.Of(called, g.Content)
 		if !again {
 			groups = append(groups, nil)
 		}
@@ -68,10 +90,14 @@ func scoredTasks(of target) map[taskKey][]scoredTask {
 }
 
 // pairEqual pairs the equal ones among the tasks of one key, and returns those that are left on each side.
-func pairEqual(a, b []scoredTask) (pairs []taskPair, onlyA, onlyB []scoredTask) {
+func pairEqual(a, b []scoredTask, equal contentRule) (pairs []taskPair, onlyA, onlyB []scoredTask) {
 	onlyB = slices.Clone(b)
 	for _, task := range a {
-		at := slices.IndexFunc(onlyB, func(other scoredTask) bool { return equalContent(task.Content, other.Content) })
+		rule := equal
+		if needsPrompt(task.TaskLine) {
+			rule = taskcontent.Content.Equal
+		}
+		at := slices.IndexFunc(onlyB, func(other scoredTask) bool { return rule(task.Content, other.Content) })
 		if at < 0 {
 			onlyA = append(onlyA, task)
 			continue
