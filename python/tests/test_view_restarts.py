@@ -7,6 +7,7 @@ import re
 import signal
 import statistics
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
@@ -102,6 +103,30 @@ class RestartsTest(unittest.TestCase):
                 page = self.assert_shows(read, re.findall(r'data-run="([^"]*)"', read())[0], steps)
                 self.assertEqual(re.findall(r"<title>step (\d+): ", page), ["2", "5"])
                 self.assertIn(">5 to 7<", page)
+
+    def test_a_killed_trainer_has_not_finished(self):
+        settings = {"out": str(self.out), "set": ["search.size=2"]}
+        script = f"""if True:
+            import os, focus_rollouts
+            job = focus_rollouts.Job({str(self.job)!r}, **{settings!r})
+            job.play({TASKS!r})
+            os.kill(os.getpid(), 9)"""
+        self.assertEqual(subprocess.run([sys.executable, "-c", script], check=False).returncode, -signal.SIGKILL)
+        read = self.viewer()
+
+        def state_after(earlier):
+            for _ in range(6000):
+                state = re.findall(r'class="state[^"]*">([^<]*)', read())[0]
+                if state not in ("running", "loading", earlier):
+                    return state
+                time.sleep(0.05)
+            return earlier
+
+        self.assertEqual(state_after(""), "not closed")
+        self.assertIn("The trainer has ended without closing this job", read())
+        with Job(self.job, **settings) as job:
+            job.play(TASKS)
+        self.assertEqual(state_after("not closed"), "finished")
 
     def test_the_runs_of_a_plug_in(self):
         def train(versions, replaced_at=None):

@@ -150,6 +150,7 @@ func (o jobOptions) serve(c *cobra.Command, r *job.Registry, file string) error 
 	// Only the trainer knows that the training is done. After a signal or the trainer's death, it is started again.
 	var done, keepWorkers atomic.Bool
 	o.cluster.Returns = func() bool { return !done.Load() || keepWorkers.Load() }
+	o.IsUnclosed = func() bool { return ctx.Err() != nil && !done.Load() }
 	o.owner = newOwner(c, o.cluster)
 	if o.owner == nil {
 		o.rollouts = program.NewRolloutQueue()

@@ -34,6 +34,8 @@ type Options struct {
 	Opened func(*Live) error
 	// Stop can be closed to stop the job: no new task starts.
 	Stop <-chan struct{}
+	// IsUnclosed reports whether Stop was closed although the trainer has not closed its job. It is nil without a trainer.
+	IsUnclosed func() bool
 	// Began is called before the first task, with the counts from before the run was resumed. It may be nil.
 	Began func(before tally.Tally)
 	// Report is called about once a second, and once at the end. It may be nil.

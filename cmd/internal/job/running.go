@@ -116,6 +116,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	if err != nil || r.writeErr != nil || !complete {
 		state = dataset.StateStoppedEarly
 	}
+	r.noteTrainersEnd()
 	r.writeErr = cmp.Or(r.writeErr, r.files.Close(state))
 	progress := r.progress()
 	sum := Summary{
@@ -130,6 +131,18 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	}
 	sum.setWarnings(l.kept.written)
 	return sum, cmp.Or(r.writeErr, err)
+}
+
+// noteTrainersEnd stores whether the trainer has closed its job. Only the viewer reads that, so an error stops nothing.
+func (r *running) noteTrainersEnd() {
+	if r.IsUnclosed == nil {
+		return
+	}
+	note := rundir.ForgetUnclosed
+	if r.IsUnclosed() {
+		note = rundir.MarkUnclosed
+	}
+	_ = note(r.live.Claim, r.Out)
 }
 
 // reportEvery is how often progress is reported and written to metrics.jsonl.

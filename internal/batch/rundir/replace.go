@@ -19,7 +19,7 @@ import (
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
 	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json", "seconds/??????.json", "trees/??????.json", "uses/??????.json",
-	"outcomes/??????.json", RepliesName + "/??????.log", appliedName, metricsName, printedName, warningsName, inputsName, valuesName, SkippedName, pictureSumsName, pictureSourcesName, TrainingName, originName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*",
+	"outcomes/??????.json", RepliesName + "/??????.log", appliedName, metricsName, printedName, warningsName, inputsName, valuesName, SkippedName, pictureSumsName, pictureSourcesName, TrainingName, originName, stepsName, evaluationsName, weightsName, loadingName, unclosedName, offerName + "*",
 	picture.Folder + "/" + strings.Repeat("[0-9a-f]", 64), picture.ColumnFolder + "/" + strings.Repeat("[0-9a-f]", 64), RunName,
 }
 

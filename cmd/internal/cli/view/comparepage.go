@@ -175,9 +175,12 @@ func (p comparePage) TableOf(pairs []taskPair) taskTable { return taskTable{p.A,
 // single number.
 func interval(x []float64) (mean float64, _ *[2]float64) {
 	n := float64(len(x))
+	largest := 0.0
 	for _, v := range x {
 		mean += v / n
+		largest = max(largest, math.Abs(v))
 	}
+	mean = withoutNoise(mean, largest)
 	if len(x) < 2 {
 		return mean, nil
 	}
@@ -190,8 +193,8 @@ func interval(x []float64) (mean float64, _ *[2]float64) {
 }
 
 // quantile returns the 97.5 % quantile of Student's t. It comes from the normal quantile by the first terms of
-// the expansion of Cornish and Fisher; for one and two degrees of freedom, which that does not fit, from the
-// exact formulas.
+// the expansion of Cornish and Fisher; for up to four degrees of freedom, which that does not fit, from the
+// exact values.
 func quantile(freedom int) float64 {
 	const z = 1.959964
 	switch freedom {
@@ -199,6 +202,10 @@ func quantile(freedom int) float64 {
 		return 12.7062
 	case 2:
 		return 4.30265
+	case 3:
+		return 3.18245
+	case 4:
+		return 2.77645
 	}
 	v := float64(freedom)
 	z3, z5, z7 := math.Pow(z, 3), math.Pow(z, 5), math.Pow(z, 7)

@@ -40,6 +40,7 @@ type contents struct {
 	origin   rundir.Origin
 	isRun    bool
 	running  bool
+	unclosed bool
 	last     rundir.Progress
 	measured time.Time
 	notices  []notice.Warning
@@ -128,6 +129,7 @@ func (c *contents) read(dir string) {
 		}
 	}
 	c.pairs = c.rows.Manifest.Pairs()
+	c.unclosed = rundir.IsUnclosed(dir) // the job writes this file before the last manifest
 	c.file, err = rundir.Read(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.note(fmt.Errorf("run.json: %w", err))

@@ -130,4 +130,12 @@ type taskPair struct {
 }
 
 // Diff returns how much higher the mean reward of B is.
-func (p taskPair) Diff() float64 { return *p.B.Mean - *p.A.Mean }
+func (p taskPair) Diff() float64 { return withoutNoise(*p.B.Mean-*p.A.Mean, math.Abs(*p.A.Mean)) }
+
+// withoutNoise returns 0 for a sum that is no more than the rounding error of terms with this size.
+func withoutNoise(sum, size float64) float64 {
+	if math.Abs(sum) <= 1e-12*size {
+		return 0
+	}
+	return sum
+}

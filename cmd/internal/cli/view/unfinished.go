@@ -18,6 +18,14 @@ func (s *snapshot) WasStopped() bool {
 	return !s.Running && !s.Driven && s.Manifest.State == dataset.StateStoppedEarly
 }
 
+// WasLeftOpen reports whether the trainer has ended without closing its job, which has then closed the run by itself.
+func (s *snapshot) WasLeftOpen() bool {
+	if len(s.contents) == 0 || s.Running || s.WasKilled() {
+		return false
+	}
+	return s.contents[len(s.contents)-1].unclosed
+}
+
 // LiveMeanReward returns the mean reward as the job's line of progress prints it. It is empty before the first reward.
 func (p *runPage) LiveMeanReward() string {
 	last := p.Run.Last

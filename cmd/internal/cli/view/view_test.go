@@ -245,6 +245,17 @@ func TestLongTextIsLoadedInParts(t *testing.T) {
 	require.Equal(t, len(long)-tailBytes, read, "no byte is left out or shown twice")
 }
 
+func TestRoundingIsNoDifference(t *testing.T) {
+	mean, around := interval([]float64{0.1, 0.2, -0.3, 0})
+	require.Zero(t, mean)
+	require.InDelta(t, 0.34374, around[1], 1e-5) // 3.18245 standard errors
+	sum := 0.1
+	sum += 0.2
+	var pair taskPair
+	pair.A.Mean, pair.B.Mean = &sum, new(0.3)
+	require.Zero(t, pair.Diff())
+}
+
 func TestCompare(t *testing.T) {
 	a := made(t, viewtest.Run{ID: "aaaaaaaaaa", Name: "a", Tasks: 4, Size: 2, Reward: func(int, int) float64 { return 0 }})
 	b := made(t, viewtest.Run{ID: "bbbbbbbbbb", Name: "b", Tasks: 3, Size: 2, Reward: func(task, _ int) float64 { return float64(task % 2) }})
