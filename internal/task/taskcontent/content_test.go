@@ -15,7 +15,8 @@ func asking(question string) []gjson.Result {
 
 func TestWhichTasksAreEqual(t *testing.T) {
 	messages := func(list string) Task { return Task{Prompt: gjson.Parse(list).Array()} }
-	sum, one, two := asking("4+5"), new(int64(1)), new(int64(2))
+	sum := asking("4+5")
+	one, two := new(int64(1)), new(int64(2))
 	for _, c := range []struct {
 		name  string
 		a, b  Task

@@ -26,7 +26,7 @@ func interruptTheWait(t *testing.T, server process, end func()) {
 	require.NoError(t, page.Body.Close())
 	stream, err := client.Get(base + "/events")
 	require.NoError(t, err)
-	defer stream.Body.Close()
+	defer func() { _ = stream.Body.Close() }()
 	end()
 	for lines := bufio.NewScanner(stream.Body); lines.Text() != "event: last"; {
 		require.True(t, lines.Scan())
