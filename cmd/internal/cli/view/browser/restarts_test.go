@@ -84,5 +84,5 @@ func TestAPageFollowsATrainingThroughItsRestart(t *testing.T) {
 	do(t, ctx, chromedp.Navigate(base))
 	require.NoError(t, viewtest.Run{ID: "bbbbbbbbbb", Tasks: 1, Size: 2}.Write(filepath.Join(out, "baseline")))
 	untilTexts(t, ctx, "tbody a.open", "train-1 to train-2|train-3|baseline")
-	untilTexts(t, ctx, "tbody td:nth-child(2)", "6 1 restart|2|–")
+	untilTexts(t, ctx, "tbody td:nth-child(2)", "6 (1 restart)|2|–")
 }
