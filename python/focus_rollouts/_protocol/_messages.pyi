@@ -171,6 +171,7 @@ class Result(TypedDict):
     rollouts_with_cut_reply: int
     solved_tasks: NotRequired[SolvedTasks]
     difference: NotRequired[Difference]
+    tasks_with_other_content: NotRequired[int]
     tasks: list[Task] | None
 
 # cmd/internal/training.Moved, which Go reads.
@@ -255,6 +256,7 @@ class Task(TypedDict):
     id: str
     source: NotRequired[str]
     problem: str
+    content: NotRequired[str]
     difficulty: NotRequired[str]
     scored: int
     solved: int
